@@ -82,8 +82,13 @@ internal sealed record Resource(
         collection);
 
     /// <summary>Levels that show other data have other ETags, so a client fetches the items after a change.</summary>
-    public string ItemTag(long version) =>
-        Tag(version, Share is { ShowsDetails: false } ? "-busy" : Share is { ShowsPrivate: true } ? "-manage" : "");
+    public string ItemTag(long version) => Share switch
+    {
+        { ShowsDetails: false } => Tag(version, "-busy"),
+        { ShowsPrivate: true, WasPersonal: true } => Tag(version, "-team"),
+        { ShowsPrivate: true } => Tag(version, "-manage"),
+        _ => Tag(version, ""),
+    };
 
     public bool Is(ResourceKinds kinds) => (Kind & kinds) != 0;
 

@@ -20,7 +20,7 @@ internal enum QuotaLevel
 
 /// <summary>Manages the storage quota, warning level and retention time of tenants, domains and mailboxes.</summary>
 internal sealed class QuotaOperations(
-    CallerDirectory lookup, IQuotaStore store, PartyLimitStore parties, MailboxQuotas quotas)
+    CallerDirectory lookup, IQuotaStore store, PartyLimitStore parties, MailboxQuotas quotas, UpgradeGate upgrade)
 {
     /// <summary>The title of the refusal that asks for a confirmation.</summary>
     public const string ShorterRetention = "The retention time would be shorter";
@@ -46,9 +46,10 @@ internal sealed class QuotaOperations(
 
         var limits = quotas.ByParty(levels);
         long? used = levels.Id is { } mailbox ? await store.UsedOctetsAsync(mailbox, cancellationToken) : null;
-        var retention = await parties.FindRetentionAsync(target.Limits, levels, limits.Retention, cancellationToken);
+        var retention = quotas.ByParty(await parties.WithoutExceptionsAsync(levels, cancellationToken)).Retention;
+        var inForce = KeptRetention.InForceOf(retention, limits.Retention);
         return new QuotaView(
-            levels.Name, View(limits.Storage), View(limits.Warning), View(retention.AsSet, retention.InForce), used,
+            levels.Name, View(limits.Storage), View(limits.Warning), View(retention, inForce), used,
             Percent(used, limits.InForce));
     }
 
@@ -157,7 +158,7 @@ internal sealed class QuotaOperations(
 
         if (caller.IsHost && (asked.Retention is not null || change.ChangesRetention))
         {
-            RetentionWarnings.Warn(caller, await parties.ListOwnAsync(target.Limits, cancellationToken), at);
+            RetentionWarnings.Warn(caller, await parties.ListOwnAsync(target.Limits, cancellationToken), at, upgrade);
         }
         else if (change is { ChangesRetention: true, Days: > 0 and var days }
             && await parties.HasLongerRetentionAsync(target.Name, days, cancellationToken))

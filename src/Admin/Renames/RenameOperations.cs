@@ -9,6 +9,7 @@ using MailCluster.Admin.Tenants;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.References;
 using MailCluster.Storage.Renames;
+using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Renames;
 
@@ -17,7 +18,7 @@ namespace MailCluster.Admin.Renames;
 /// </summary>
 internal sealed class RenameOperations(
     CallerDirectory lookup, IDirectoryStore directory, RenameStore store, DomainMove move, IQuotaStore limits,
-    MailboxQuotas quotas, RoutedTenants routed, ReferenceStore references)
+    MailboxQuotas quotas, RoutedTenants routed, ReferenceStore references, PartyLimitStore parties)
 {
     public async Task<Outcome<RenameView>> RenameUserAsync(
         Caller caller, string address, NewName wanted, CancellationToken cancellationToken)
@@ -211,12 +212,18 @@ internal sealed class RenameOperations(
                 "A user stays with the tenant. Move the whole domain, or export the mailbox and import it there.");
         }
 
-        return !caller.IsHost && domain.Id != user.Domain
-            && await limits.FindAsync(new LimitTarget.Mailbox(user.Id.Mailbox), cancellationToken) is { } old
-            && await limits.FindAsync(new LimitTarget.Domain(domain.Name), cancellationToken) is { } there
-            && !QuotaOperations.MayLower(quotas.ByParty(old), quotas.ByParty(old with { Domain = there.Domain }))
-                ? Refusal.Forbidden($"{domain.Name} has higher limits, so only the host can move the user there.")
-                : null;
+        if (caller.IsHost || domain.Id == user.Domain
+            || await limits.FindAsync(new LimitTarget.Mailbox(user.Id.Mailbox), cancellationToken) is not { } old
+            || await limits.FindAsync(new LimitTarget.Domain(domain.Name), cancellationToken) is not { } there)
+        {
+            return null;
+        }
+
+        old = await parties.WithoutExceptionsAsync(old, cancellationToken);
+        there = await parties.WithoutExceptionsAsync(there, cancellationToken);
+        return QuotaOperations.MayLower(quotas.ByParty(old), quotas.ByParty(old with { Domain = there.Domain }))
+            ? null
+            : Refusal.Forbidden($"{domain.Name} has higher limits, so only the host can move the user there.");
     }
 
     private async Task<List<string>> NotesAsync(TenantState tenant)

@@ -56,7 +56,8 @@ internal sealed class GrantChanges(IShareStore shares, SharedMailboxStore store,
                 "A shared mailbox cannot get rights", $"{who} is a shared mailbox. Name its members or a group."),
             GrantOutcome.SharingIsOff => Refusal.Conflict("Sharing is off", "An administrator has turned sharing off."),
             GrantOutcome.NotWithAnyone => Refusal.Conflict(
-                "Sharing with all users is off", "Only an administrator can share with all users."),
+                "Sharing with all users is off",
+                "Only an administrator can share with all users, because the shared address book is off."),
             GrantOutcome.TooMany => Refusal.Full(
                 "There are too many shares",
                 $"A folder or collection can have {ShareStore.GrantsPerPartMax} shares, and a mailbox "

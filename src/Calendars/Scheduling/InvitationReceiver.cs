@@ -163,7 +163,7 @@ internal sealed class InvitationReceiver(
     {
         if (stored is null && PublishedView.IsPrivate(meeting.Root) && await shares.WasPersonalAsync(mailbox))
         {
-            return TeamEvents.PropertiesOf(null, isPrivate: true);
+            return TeamEvents.PropertiesOf(null, isMarked: true);
         }
 
         return null;

@@ -15,11 +15,11 @@ internal static class TeamEvents
 
     public static bool IsMarked(CollectionItem item) => item.Properties.ContainsKey(Key);
 
-    /// <summary>Returns the properties of an event that the team writes or receives.</summary>
-    public static ImmutableDictionary<string, string> PropertiesOf(CollectionItem? stored, bool isPrivate)
+    /// <summary>Returns the properties of an event, with or without the mark.</summary>
+    public static ImmutableDictionary<string, string> PropertiesOf(CollectionItem? stored, bool isMarked)
     {
         var properties = stored?.Properties ?? ImmutableDictionary<string, string>.Empty;
-        return isPrivate ? properties.SetItem(Key, "1") : properties.Remove(Key);
+        return isMarked ? properties.SetItem(Key, "1") : properties.Remove(Key);
     }
 
     /// <param name="item">An item of a calendar, with its data.</param>

@@ -18,6 +18,7 @@ internal sealed class SharedItems(SharedCollection shared, StoredItems stored) :
     {
         CollectionLevel.Busy => "-busy",
         CollectionLevel.Read => "-read",
+        CollectionLevel.Manage when shared.WasPersonal => "-team",
         CollectionLevel.Manage => "-manage",
         _ => "-write",
     };

@@ -6,6 +6,14 @@ namespace MailCluster.Frontend.Commands;
 /// <summary>Explains what to do when the node cannot open one of its ports.</summary>
 internal static class PortHint
 {
+    /// <summary>Returns the message for a start that has failed at a port or a file.</summary>
+    public static string Explain(MailClusterOptions options, Exception failure)
+    {
+        // Kestrel's text names the address: "Failed to bind to address http://127.0.0.1:2525: address already in use."
+        var message = failure.Message.Replace("http://", "", StringComparison.Ordinal);
+        return $"The node cannot start: {message}{Of(options, message)}";
+    }
+
     /// <param name="failure">The error message, which names the address.</param>
     public static string Of(MailClusterOptions options, string failure)
     {

@@ -113,11 +113,7 @@ internal static class ServeCommand
         catch (Exception exception) when (
             exception is IOException or UnauthorizedAccessException or System.Net.Sockets.SocketException)
         {
-            // Kestrel's text names the address: "Failed to bind to address http://127.0.0.1:2525: address already in
-            // use."
-            var message = exception.Message.Replace("http://", "", StringComparison.Ordinal);
-            throw new CommandException(
-                ExitCode.System, $"The node cannot start: {message}{PortHint.Of(options, message)}");
+            throw new CommandException(ExitCode.System, PortHint.Explain(options, exception));
         }
         finally
         {

@@ -1,11 +1,13 @@
 using MailCluster.Admin.Http;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Certificates;
+using MailCluster.Frontend.Commands;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Certificates;
+using MailCluster.Storage;
 using MailCluster.Storage.Bodies;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
@@ -15,7 +17,7 @@ namespace MailCluster.Frontend.Upgrades;
 
 /// <summary>
 /// Tries the steps of a start that can fail, before the store is migrated. Each one calls the code that the node uses
-/// later, and throws what that would throw.
+/// later.
 /// </summary>
 internal sealed class StartCheck(MailClusterOptions options, TimeProvider time)
 {
@@ -23,10 +25,18 @@ internal sealed class StartCheck(MailClusterOptions options, TimeProvider time)
     public async ValueTask RunAsync(ISqlSession store, SchemaState schema, StartupHealth? health)
     {
         await CheckStoreAsync(store, schema);
-        CheckFiles();
-        _ = AdminToken.LoadOrMake(options.Http.AdminTokenFile);
         var holdsHttp = health is not null && await health.OpenNowAsync();
-        CheckPorts(holdsHttp);
+        try
+        {
+            CheckFiles();
+            _ = AdminToken.LoadOrMake(options.Http.AdminTokenFile);
+            CheckPorts(holdsHttp);
+        }
+        catch (IOException failure)
+        {
+            // The store would report this exception as a fault of its connection.
+            throw new StoreOpenException(PortHint.Explain(options, failure), failure);
+        }
     }
 
     /// <summary>Checks the master key, and the tenants that routes name. It works on every released schema.</summary>

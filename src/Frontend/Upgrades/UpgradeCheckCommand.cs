@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Upgrades;
@@ -117,6 +118,11 @@ internal sealed class UpgradeCheckCommand(TimeProvider time, CancellationToken c
                 + $"Upgrade them to {Release.Previous.Name} first, or stop them all.");
         }
 
+        if (store.Schema.HasWayBack && await store.FindRollbackAsync(cancellationToken) is { } rollback)
+        {
+            _report.Problems.Add(rollback);
+        }
+
         _report.Changes = await FindChangesAsync(store);
     }
 
@@ -129,7 +135,8 @@ internal sealed class UpgradeCheckCommand(TimeProvider time, CancellationToken c
             _ = await store.ReadAsync(CheckAsync, cancellationToken);
         }
         catch (Exception failure) when (
-            failure is StoreOpenException or CertificateException or IOException or UnauthorizedAccessException)
+            failure is StoreOpenException or CertificateException or IOException or UnauthorizedAccessException
+                or CryptographicException)
         {
             _report.ConfigurationValid = false;
             _report.Problems.Add(failure.Message);

@@ -16,7 +16,13 @@ internal readonly record struct KeptRetention(PartyLimit AsSet, LimitLevel Level
     /// <summary>True if mail is kept for longer than the host's value allows.</summary>
     public bool IsKept => Stored.InForce.Allowance > AsSet.InForce.Allowance;
 
-    public PartyValue InForce => IsKept ? Stored.InForce with { Party = Party.Tenant } : AsSet.InForce;
+    public PartyValue InForce => InForceOf(AsSet, Stored);
+
+    /// <summary>A time that only an exception keeps in force counts as the tenant's.</summary>
+    public static PartyValue InForceOf(PartyLimit asSet, PartyLimit stored) =>
+        stored.InForce.Allowance > asSet.InForce.Allowance
+            ? asSet.OfTenant with { Value = stored.InForce.Value }
+            : asSet.InForce;
 
     /// <summary>Returns the state after any value has changed, at this level or above it.</summary>
     public KeptRetention ChangeTo(PartyLimit now)

@@ -155,13 +155,13 @@ internal sealed class PostgresMigrator(
             await CheckUpgradeAsync(session, schema).ConfigureAwait(false);
         }
 
-        await ExecuteAsync(connection, SchemaState.CreatePendingTable, cancellationToken).ConfigureAwait(false);
         foreach (var script in scripts.Where(script => !script.IsOnline && script.Version > schema.Applied))
         {
             await ExecuteAsync(connection, script.Text, cancellationToken).ConfigureAwait(false);
             await ExecuteAsync(connection, Record(script, schema), cancellationToken).ConfigureAwait(false);
         }
 
+        await ExecuteAsync(connection, SchemaState.CreatePendingTable, cancellationToken).ConfigureAwait(false);
         _ = await DomainFolds.RenewAsync(session).ConfigureAwait(false);
         await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
         return schema;

@@ -73,6 +73,15 @@ internal sealed record OwnRetentions(ImmutableArray<OwnRetention> Domains, Immut
         await KeepAsync(session, LimitLevel.Mailbox, Mailboxes).ConfigureAwait(false);
     }
 
+    /// <summary>Puts these times in force after their domain was removed, when no change could keep them.</summary>
+    public ValueTask RestoreAsync(ISqlSession session)
+    {
+        return new OwnRetentions([.. Domains.Select(Uncapped)], [.. Mailboxes.Select(Uncapped)]).KeepAsync(session);
+
+        static OwnRetention Uncapped(OwnRetention row) =>
+            row with { Time = row.Time with { AsSet = row.Time.AsSet with { Domain = MailboxLimits.None } } };
+    }
+
     /// <summary>Removes the exceptions, so that the host's values apply.</summary>
     public async ValueTask EnforceAsync(ISqlSession session)
     {

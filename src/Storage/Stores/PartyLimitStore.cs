@@ -21,10 +21,30 @@ internal sealed class PartyLimitStore(ISqlEngine engine)
         QuotaStore.ScopeOf(target), Notice, session => ChangeAsync(session, target, byParty, change),
         cancellationToken);
 
-    /// <summary>Tells an exception in the stored values apart from the host's own value.</summary>
-    public ValueTask<KeptRetention> FindRetentionAsync(
-        LimitTarget target, LimitLevels found, PartyLimit stored, CancellationToken cancellationToken) =>
-        engine.ReadAsync(session => FindRetentionAsync(session, target, found, stored), cancellationToken);
+    /// <summary>Replaces the exceptions for kept retention times by the host's own values.</summary>
+    public async ValueTask<LimitLevels> WithoutExceptionsAsync(LimitLevels stored, CancellationToken cancellationToken)
+    {
+        var domain = Folded.Domain(stored.Name[(stored.Name.LastIndexOf('@') + 1)..]);
+        var ofDomain = await ReadAsync(stored.Domain, stored.OwnDomain, "domain WHERE folded", domain)
+            .ConfigureAwait(false);
+        var ofMailbox = await ReadAsync(stored.Mailbox, stored.OwnMailbox, "account WHERE id", stored.Id?.Value)
+            .ConfigureAwait(false);
+        return stored with { Domain = ofDomain, Mailbox = ofMailbox };
+
+        async ValueTask<MailboxLimits> ReadAsync(MailboxLimits host, MailboxLimits own, string row, object? key)
+        {
+            if (host.RetentionDays is null || own.RetentionDays is null)
+            {
+                return host;
+            }
+
+            var sql =
+                $"SELECT CASE kept_days WHEN retention_days THEN host_days ELSE retention_days END FROM {row} = $1";
+            var days = await engine.ReadAsync(session => session.NumberAsync(sql, key), cancellationToken)
+                .ConfigureAwait(false);
+            return host with { RetentionDays = (int?)days };
+        }
+    }
 
     /// <summary>Lists the tenant's own retention times in a tenant or a domain.</summary>
     public ValueTask<OwnRetentions> ListOwnAsync(LimitTarget target, CancellationToken cancellationToken) =>

@@ -103,6 +103,12 @@ internal static class RemovedAccounts
         }
 
         await RemovedDomains.RestoreAsync(session, account.Domain, domain).ConfigureAwait(false);
+        if (account.Domain != domain.Id.Value)
+        {
+            var retention = await OwnRetentions.OfMailboxesAsync(session, [account.Id]).ConfigureAwait(false);
+            await retention.RestoreAsync(session).ConfigureAwait(false);
+        }
+
         return DirectoryChange.Done;
     }
 

@@ -74,6 +74,8 @@ internal static class RemovedDomains
         }
 
         _ = await EraseAsync(session, removed).ConfigureAwait(false);
+        var retentions = await OwnRetentions.OfDomainAsync(session, domain.Id.Value).ConfigureAwait(false);
+        await retentions.RestoreAsync(session).ConfigureAwait(false);
     }
 
     /// <returns>False if the domain was already restored or erased.</returns>

@@ -43,13 +43,17 @@ internal sealed class AffectedAccounts(StoreInspection store, BackupSchema schem
             return [];
         }
 
-        const UserSwitches OfMembers = UserSwitches.Smtp | UserSwitches.Sending;
-        var shared = await ListOwnersAsync($"{IsMember(AccessRights.SendAs)} AND ({SwitchesOff} & {OfMembers:D}) <> 0")
-            .ConfigureAwait(false);
+        var lacksSmtp = $"o.is_shared <> 0 AND ({SwitchesOff} & {UserSwitches.Smtp:D}) <> 0";
+        var shared = await ListOwnersAsync($"{IsMember(AccessRights.SendAs)} AND {lacksSmtp}").ConfigureAwait(false);
+
+        // A grant names the mailbox, its domain, or an alias for it.
         var granted = await ListAsync($"""
-            ({SwitchesOff} & {UserSwitches.Sending:D}) <> 0 AND (
-                o.folded || '@' || d.folded IN (SELECT lower(address) FROM send_as)
-                OR '*@' || d.folded IN (SELECT lower(address) FROM send_as))
+            ({lacksSmtp} OR ({SwitchesOff} & {UserSwitches.Sending:D}) <> 0) AND EXISTS (
+                SELECT 1 FROM send_as s CROSS JOIN account g
+                WHERE g.id = s.account AND g.tenant = o.tenant AND g.id <> o.id AND (
+                    lower(s.address) IN (o.folded || '@' || d.folded, '*@' || d.folded) OR lower(s.address) IN (
+                        SELECT l.folded || '@' || e.folded FROM domain e JOIN alias_target l ON l.domain = e.id
+                        WHERE e.tenant = o.tenant AND lower(l.target) = o.folded || '@' || d.folded)))
             """).ConfigureAwait(false);
         return shared.Union(granted).Select(static owner => owner.Address);
     }

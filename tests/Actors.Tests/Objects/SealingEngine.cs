@@ -114,6 +114,8 @@ public sealed class SealingEngine : IStoreEngine
 
     public void Crash() => _inner.Crash();
 
+    public Task RewindAsync(string migration) => _inner.RewindAsync(migration);
+
     public Task<long> CostAsync(string sql, params object[] values) => _inner.CostAsync(sql, values);
 
     public Task<string[]> QueryAsync(string sql) => _inner.QueryAsync(sql);

@@ -55,6 +55,8 @@ public abstract class KeptRetentionSuite(SignOnNode node) : IAsyncLifetime
     [InlineData("user remove ann@$; quota set $ --retention 365; user restore ann@$", "ann@$")]
     [InlineData("domain add b.$ --tenant $; quota set b.$ --retention 365; user rename ann@$ ann@b.$", "ann@b.$")]
     [InlineData("domain add b.$; quota set --tenant b.$ --retention 365; domain move $ b.$", "ann@$")]
+    [InlineData(
+        "domain remove $ --with-users; domain add $; quota set $ --retention 365; user restore ann@$", "ann@$")]
     public async Task A_longer_time_outlasts_a_restore_a_rename_and_a_move(string commands, string user)
     {
         await TenantAsync("quota set ann@$ --retention 3650");
@@ -89,6 +91,17 @@ public abstract class KeptRetentionSuite(SignOnNode node) : IAsyncLifetime
 
         await TenantAsync("quota set ann@$ --retention inherit");
         Assert.Equal(365, await DaysAsync("ann@$"));
+    }
+
+    [Fact]
+    public async Task A_domains_kept_time_counts_as_the_tenants_in_a_rename_and_in_the_answer()
+    {
+        await HostAsync("domain add b.$ --tenant $");
+        await TenantAsync("quota set b.$ --retention none");
+        await HostAsync("quota set --tenant $ --retention 30");
+
+        await TenantAsync("user rename ann@$ ann@b.$");
+        Assert.Matches("Retention\tforever.*\n  set by the host\t30 days", await HostAsync("quota show ann@b.$"));
     }
 
     [Fact]

@@ -12,10 +12,12 @@ namespace MailCluster.Integration.Upgrades;
 [Trait("Group", "upgrades")]
 public sealed class UpgradeCheckTests : IDisposable
 {
-    /// <summary>Alice was converted, and Bob is a team with IMAP and SMTP off. Carol is suspended.</summary>
+    /// <summary>Alice was converted and may not send. Bob has IMAP and SMTP off. Carol is suspended.</summary>
     private static readonly string Accounts = $"""
         UPDATE account SET is_shared = 1 WHERE folded IN ('alice', 'bob');
         UPDATE account SET switches_off = 5 WHERE folded = 'bob';
+        UPDATE account SET switches_off = 32 WHERE folded = 'alice';
+        INSERT INTO send_as SELECT id, 'alice@example.test', 0 FROM account WHERE folded = 'bob';
         UPDATE account SET suspended = TRUE WHERE folded = 'carol';
         INSERT INTO share (mailbox, kind, name, grantee, rights)
             SELECT id, 1, '', -2 * tenant - 1, 3071 FROM account WHERE is_shared = 1;
@@ -47,7 +49,8 @@ public sealed class UpgradeCheckTests : IDisposable
         Assert.Null(report["canGoBackTo"]);
         Assert.Equal(
             [
-                "share-follows-switches bob@example.test", "send-as-follows-switches bob@example.test",
+                "share-follows-switches bob@example.test",
+                "send-as-follows-switches alice@example.test bob@example.test",
                 "administrator-locked carol", "team-events-shown bob@example.test",
             ],
             Changes(report));
@@ -100,10 +103,10 @@ public sealed class UpgradeCheckTests : IDisposable
 
     [Theory]
     [InlineData("sealed", "Store", """{ "MasterKeyFile": "KEY" }""", "is the wrong one")]
-    [InlineData("sqlite", "Http", """{ "Endpoint": "BUSY" }""", "already in use")]
+    [InlineData("sqlite", "Http", """{ "Endpoint": "BUSY" }""", "is the port of")]
     [InlineData(
         "sqlite", "Outbound", """{ "Routes": [{ "Domain": "*", "Tenant": "x", "Hosts": ["BUSY"] }] }""", "\"x\"")]
-    [InlineData("postgres", "Cluster", """{ "Endpoint": "BUSY" }""", "already in use")]
+    [InlineData("postgres", "Cluster", """{ "Endpoint": "BUSY" }""", "is the port of")]
     [InlineData("postgres", "Tls", """{ "Certificates": [{ "CertificateFile": "KEY", "KeyFile": "KEY" }] }""", "cert")]
     public async Task A_refused_start_has_not_migrated_the_store(string store, string name, string json, string error)
     {
@@ -120,7 +123,7 @@ public sealed class UpgradeCheckTests : IDisposable
         Assert.Contains(error, refused.Output, StringComparison.Ordinal);
         Assert.Equal(71, refused.ExitCode);
         Assert.Equal(schema, Sql("SELECT max(version) FROM schema_version"));
-        Check(exitCode: error == "already in use" ? 0 : 78);
+        Check(exitCode: error == "is the port of" ? 0 : 78);
     }
 
     private static string Conversion(string user) => $"""

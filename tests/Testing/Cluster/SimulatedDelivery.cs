@@ -40,7 +40,7 @@ internal static class SimulatedDelivery
             .AddSingleton<IDirectoryStore>(settings.Directory).AddSingleton(new HeldMailboxes(settings.HeldMailboxes))
             .AddSingleton(new DeliveryOptions()).AddSingleton(new SpoolOptions()).AddSingleton(new OutboundOptions())
             .AddSingleton(new QuotaPolicy()).AddSingleton(new AccountOptions { ForwardsElsewhere = true })
-            .AddSingleton(new MailTraceOptions { KeepFor = TimeSpan.Zero }).AddSingleton(new ClusterUpgrade(() => []))
+            .AddSingleton(new MailTraceOptions { KeepFor = TimeSpan.Zero })
             .AddSingleton(new SenderRewriting([new byte[] { 1, 2, 3 }]))
             .AddSingleton<AccountDirectory>().AddSingleton<AccountMetrics>().AddSingleton<RecipientLimits>()
             .AddSingleton<MailTrace>().AddSingleton<TraceMetrics>()
