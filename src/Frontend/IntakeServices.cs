@@ -1,5 +1,4 @@
 using MailCluster.Actors.Accounts;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;

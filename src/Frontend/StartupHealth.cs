@@ -23,24 +23,18 @@ internal sealed class StartupHealth : IHttpApplication<HttpContext>, IAsyncDispo
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _requested = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _running;
+    private volatile bool _holdsPort;
 
     public StartupHealth(MailClusterOptions options, TimeProvider time) => _running = RunAsync(options, time);
 
-    /// <summary>Opens the port without the delay. Returns whether this object holds it now.</summary>
-    public async Task<bool> OpenNowAsync()
-    {
-        _requested.TrySetResult();
-        return await Task.WhenAny(_opened.Task, _running) == _opened.Task;
-    }
+    /// <summary>True from just before the port is opened, unless that fails.</summary>
+    public bool HoldsPort => _holdsPort;
 
     /// <summary>Closes the port, so that the node can open it. It may be called more than once.</summary>
     public async ValueTask DisposeAsync()
     {
         _ended.TrySetResult();
-        _requested.TrySetResult();
         await _running;
     }
 
@@ -73,7 +67,7 @@ internal sealed class StartupHealth : IHttpApplication<HttpContext>, IAsyncDispo
 
     private async Task RunAsync(MailClusterOptions options, TimeProvider time)
     {
-        await _requested.Task.WaitAsync(Delay, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _ended.Task.WaitAsync(Delay, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         // No probe can know a port that the system picks.
         IPEndPoint[] endpoints = [.. options.Http.Endpoints.Where(endpoint => endpoint.Port != 0)];
@@ -88,7 +82,9 @@ internal sealed class StartupHealth : IHttpApplication<HttpContext>, IAsyncDispo
             EdgeEndpoints.PreferInlineCompletions();
         }
 
+        _holdsPort = true;
         await ServeAsync(endpoints);
+        _holdsPort = false;
     }
 
     private async Task ServeAsync(IPEndPoint[] endpoints)
@@ -109,7 +105,6 @@ internal sealed class StartupHealth : IHttpApplication<HttpContext>, IAsyncDispo
             return;
         }
 
-        _opened.SetResult();
         await _ended.Task;
         using var timeout = new CancellationTokenSource(Delay);
         await server.StopAsync(timeout.Token);

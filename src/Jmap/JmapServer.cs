@@ -1,5 +1,4 @@
 using MailCluster.Actors;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Web;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -105,7 +104,7 @@ internal sealed class CollectionAccess(ICollectionShareStore store, IShareStore 
     }
 
     /// <summary>Unites the grants on one collection. A new grant to the reader shows a hidden one again.</summary>
-    private SharedCollection? Decide(ImmutableArray<CollectionGrant> all)
+    private static SharedCollection? Decide(ImmutableArray<CollectionGrant> all)
     {
         var rights = all.Aggregate(AccessRights.None, static (sum, grant) => sum | grant.Share.Rights);
         if (all is not [var first, ..] || (first.IsHidden && !all.Any(static grant => grant.IsDirect))

@@ -1,11 +1,6 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Lifecycle;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.SingleSignOn;
-using MailCluster.Admin.Switches;
-using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Transfers;

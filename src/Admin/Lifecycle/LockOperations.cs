@@ -1,4 +1,3 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;

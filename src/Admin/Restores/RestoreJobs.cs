@@ -1,12 +1,10 @@
 using System.Text.Json;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Lifecycle;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.SingleSignOn;
 using MailCluster.Admin.Uploads;
 using MailCluster.Storage.Backups;
 using MailCluster.Storage.Declarations;
@@ -122,7 +120,7 @@ internal sealed partial class RestoreJobs(
     private static string Text(RestoreView view) => JsonSerializer.Serialize(view, RestoreJson.Default.RestoreView);
 
     /// <summary>A mailbox does not return without a required provider, because its password would work again.</summary>
-    private Refusal? CheckNewTenant(BackupStart start, Refusal? denied)
+    private static Refusal? CheckNewTenant(BackupStart start, Refusal? denied)
     {
         var providers = start.Tenant.Settings.GetValueOrDefault("login_provider") ?? [];
         var needsAccess = start.Mailbox is null

@@ -1,5 +1,4 @@
 using MailCluster.Actors.Accounts;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Discovery;
 using MailCluster.Admin.Operations;

@@ -1,11 +1,9 @@
 using MailCluster.Actors.Accounts;
-using MailCluster.Actors.Cluster;
 using MailCluster.Admin.Operations;
 using MailCluster.Remote.OpenId;
 using MailCluster.Remote.Routing;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Tokens;
-using MailCluster.Storage.Declarations;
 
 namespace MailCluster.Admin.SingleSignOn;
 

@@ -1,4 +1,3 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;

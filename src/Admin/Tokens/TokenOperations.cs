@@ -1,4 +1,3 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Sending;

@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
-using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Admin.UserImports;
 

@@ -43,12 +43,7 @@ internal sealed class CalendarScheduler(
         SaslIdentity user, Collection calendar, CollectionWrite.Put put, CalendarObject data, CollectionItem? old,
         SaslIdentity? agent = null)
     {
-        if (agent is null && old is not null && TeamEvents.IsMarked(old))
-        {
-            // The mailbox is a person's again.
-            put = put with { Properties = TeamEvents.PropertiesOf(old, isMarked: false) };
-        }
-
+        put = agent is null ? TeamEvents.ByOwner(put, old) : put;
         if (!data.IsScheduled && old?.ScheduleTag is null)
         {
             return new(await changes.ApplyAsync(calendar.Mailbox, put));

@@ -22,6 +22,10 @@ internal static class TeamEvents
         return isMarked ? properties.SetItem(Key, "1") : properties.Remove(Key);
     }
 
+    /// <summary>Removes the mark when the mailbox is a person's again, and that person edits the event.</summary>
+    public static CollectionWrite.Put ByOwner(CollectionWrite.Put put, CollectionItem? stored) =>
+        stored is not null && IsMarked(stored) ? put with { Properties = PropertiesOf(stored, isMarked: false) } : put;
+
     /// <param name="item">An item of a calendar, with its data.</param>
     public static bool IsPersonal(CollectionItem item) =>
         !IsMarked(item) && PublishedView.IsPrivate(CalendarObject.Load(item.Data).Root);

@@ -25,12 +25,11 @@ internal sealed class StartCheck(MailClusterOptions options, TimeProvider time)
     public async ValueTask RunAsync(ISqlSession store, SchemaState schema, StartupHealth? health)
     {
         await CheckStoreAsync(store, schema);
-        var holdsHttp = health is not null && await health.OpenNowAsync();
         try
         {
             CheckFiles();
             _ = AdminToken.LoadOrMake(options.Http.AdminTokenFile);
-            CheckPorts(holdsHttp);
+            CheckPorts(health);
         }
         catch (IOException failure)
         {
@@ -88,7 +87,7 @@ internal sealed class StartCheck(MailClusterOptions options, TimeProvider time)
         RemoteMail.CheckFiles(options.Outbound);
     }
 
-    private void CheckPorts(bool holdsHttp)
+    private void CheckPorts(StartupHealth? health)
     {
         if (options.Store.Kind == StoreKind.Sqlite)
         {
@@ -96,10 +95,16 @@ internal sealed class StartCheck(MailClusterOptions options, TimeProvider time)
             EdgeEndpoints.PreferInlineCompletions();
         }
 
-        var endpoints = options.Listeners.SelectMany(static listener => listener.Endpoints);
-        foreach (var endpoint in endpoints.Except(holdsHttp ? options.Http.Endpoints : []))
+        foreach (var endpoint in options.Listeners.SelectMany(static listener => listener.Endpoints))
         {
-            MailTransport.Bind(endpoint, backlog: null).Dispose();
+            try
+            {
+                MailTransport.Bind(endpoint, backlog: null).Dispose();
+            }
+            catch (IOException) when (health is { HoldsPort: true } && options.Http.Endpoints.Contains(endpoint))
+            {
+                // This process answers health probes there.
+            }
         }
     }
 }

@@ -205,14 +205,20 @@ internal sealed class MessageSender(
             return false;
         }
 
+        return TryTakeRefusal(connection, run.Transaction);
+    }
+
+    /// <summary>A reply cannot be a variable of an async method, because a debug build would store it.</summary>
+    private static bool TryTakeRefusal(RemoteConnection connection, ClientTransaction transaction)
+    {
         if (connection.HasEnded || !connection.TryRead(out var reply, out var wrong)
             || wrong != ReplyFault.None || reply.Code < 400)
         {
             return false;
         }
 
-        run.Transaction.DataSent();
-        run.Transaction.Take(reply, connection.Output);
+        transaction.DataSent();
+        transaction.Take(reply, connection.Output);
         connection.End(HostFault.Closed);
         return true;
     }

@@ -19,8 +19,7 @@ internal sealed class LeasedIds(string kind, long first, Func<WriterWork, bool> 
         lease.Reset();
         if (kind == IdBlocks.Bodies)
         {
-            // SQLite's statements complete synchronously.
-            UpgradeStore.NoteBodyLeaseAsync(new SqliteQueries(database), first).AsTask().GetAwaiter().GetResult();
+            SqliteSqlEngine.Complete(UpgradeStore.NoteBodyLeaseAsync(new SqliteQueries(database), first));
         }
 
         return first;

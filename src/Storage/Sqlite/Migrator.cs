@@ -33,9 +33,9 @@ internal static class Migrator
                         + $"{newest}. Use a newer version of MailCluster.");
             }
 
-            if (present > 0 && present < newest)
+            if (guard is not null && present > 0 && present < newest)
             {
-                guard?.Invoke(session, schema).AsTask().GetAwaiter().GetResult();
+                SqliteSqlEngine.Complete(guard(session, schema));
             }
 
             database.Execute(SchemaState.CreatePendingTable);

@@ -192,6 +192,18 @@ internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane, TimeProv
         return task.IsCompletedSuccessfully ? task.Result : default!;
     }
 
+    /// <summary>Throws if such a task has failed.</summary>
+    public static void Complete(ValueTask task)
+    {
+        _ = Completed(WithResultAsync());
+
+        async ValueTask<bool> WithResultAsync()
+        {
+            await task.ConfigureAwait(false);
+            return true;
+        }
+    }
+
     private SqliteQueries Session(Database database) => new(database) { Secrets = Secrets };
 
     // Once the work is queued, it cannot be cancelled.

@@ -1,6 +1,7 @@
 namespace MailCluster.Storage.Upgrades;
 
 /// <summary>Runs before the first migration of an existing store. If it throws, the store stays as it was.</summary>
+/// <remarks>It may await only its queries, because SQLite migrates synchronously.</remarks>
 internal delegate ValueTask MigrationGuard(ISqlSession store, SchemaState schema);
 
 /// <summary>

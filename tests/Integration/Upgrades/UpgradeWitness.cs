@@ -61,7 +61,7 @@ internal sealed class UpgradeWitness(int user) : IDisposable
             $"From a@far.test {date:ddd MMM dd HH:mm:ss yyyy}\nSubject: old {_rounds}\n\nText\n"));
         int before = Count("legal@firm.test");
         node.Admin("import", "mbox", mbox, "--mailbox", "legal@firm.test");
-        node.Admin("import", "mbox", mbox, "--mailbox", "other@firm.test", "--allow-same-source");
+        node.Admin("import", "mbox", mbox, "--mailbox", "other@firm.test");
 
         Until.True(() => Count("other@firm.test") == 0, "the default has removed the old message");
         Assert.Equal(before + 1, Count("legal@firm.test"));
