@@ -1,18 +1,20 @@
 #!/usr/bin/env bash
 # Installs what the tests need, builds, runs the tests and ends with "N passed, N failed".
 #
-#   ./test.sh [--full | --group GROUP... | --only PROJECT...] [--filter TEXT] [--new-seeds [N]] [--no-build]
+#   ./test.sh [--full | --drills [NAME...] | --group GROUP... | --only PROJECT...] [--filter TEXT] [--new-seeds [N]]
 #   ./test.sh --seeds N [--from S] | --seed S [--trace]
 #
-# Without options it runs the quick tier: unit tests, single-node integration tests, one kill -9 test and one
+# Without options it runs the quick tier: fast tests of every area, real mail clients, one kill -9 test and one
 # three-node test. Seeded histories then play a fifth of their seeds, and store suites run on SQLite only.
 #
-#   --full              run the quick tier, the analyzers and all slow groups
-#   --group GROUP       run only this slow group, or "quick" for the integration tests of the quick tier
+#   --full              run the analyzers, the linters and all tests except the drills, as CI does
+#   --drills [NAME...]  run the long rehearsals, or those of the named groups
+#   --list-drills       print the names of the groups that have drills
+#   --group GROUP       run only this slow group, or "quick" for the other integration tests, without their drills
 #   --list-groups       print the names of the slow groups
-#   --only PROJECT      run all tests of one folder under tests/ (Shared.Tests, Integration, ...), Lint or Analyzers
+#   --only PROJECT      run the full tier of one folder under tests/ (Shared.Tests, Integration, ...), Lint or Analyzers
 #   --filter TEXT       run only the tests whose full name contains TEXT
-#   --fuzz-seconds N    fuzz each target for N seconds (default 1, and 3 in the group "fuzz")
+#   --fuzz-seconds N    fuzz each target for N seconds (default 1, and 3 in the drill "fuzz")
 #   --seeds N           run only the cluster simulation, with N seeds (starting at S, or at 1)
 #   --seed S            repeat one run of the simulation; --trace prints every event
 #   --new-seeds [N]     draw new seeds for all random tests and print their number; with N, repeat such a run
@@ -21,29 +23,41 @@
 #   --write-docs        rewrite the generated documents instead of comparing them
 #
 # A test fails if it takes longer than 300 seconds (900 in the slow integration groups), or than MAILCLUSTER_TEST_LIMIT.
-# As root, missing mail clients and servers are installed, and a skipped test counts as failed.
-# Otherwise the command to install them is printed, and the tests that need them are skipped.
+# As root, missing programs are installed, and a skipped test counts as failed. The quick tier needs no server except
+# PostgreSQL, and no package is ever removed. The logs of the suites are in TestResults.
+# For other users, the install command is printed, and the tests that need a missing program are skipped.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")" || exit
 # shellcheck source=build-settings.sh
 source ./build-settings.sh
 
-projects=(Lint Tidy.Tests Shared.Tests Shared.Fuzz Actors.Tests ActorKit.Tests Simulation LoadTest.Tests Remote.Tests
+quick_projects=(Tidy.Tests Shared.Tests Actors.Tests ActorKit.Tests Simulation LoadTest.Tests Remote.Tests
   Calendars.Tests Frontend.Tests Deployment)
+projects=(Lint Shared.Fuzz "${quick_projects[@]}")
 # These groups share their processes with "quick", so that classes of different groups can run side by side.
 joined_groups=(operations crashes imports browsers console certificates directories filters sieve policy sending
   calendars objects tls sharing sso cluster failover)
 integration_groups=("${joined_groups[@]}" load upgrades packages)
 slow_groups=(seeds fuzz kubernetes "${integration_groups[@]}")
+drills=(seeds fuzz quick imports console certificates directories sieve calendars objects tls sharing cluster failover
+  load upgrades packages)
 
 usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; }
 refuse() { echo "$1" >&2; exit 2; }
 contains() { [[ " ${*:2} " == *" $1 "* ]]; }
 
-suites=() build=1 seeds=() coverage=
+suites=() named_drills=() build=1 seeds=() coverage=
 while [ $# -gt 0 ]; do
   case $1 in
     --full) suites+=("${projects[@]}" Analyzers quick "${slow_groups[@]}") ;;
+    --drills)
+      [[ ${2:--} != -* ]] || named_drills+=("${drills[@]}")
+      while [[ ${2:--} != -* ]]; do
+        contains "$2" "${drills[@]}" || refuse "--drills takes any of: ${drills[*]}"
+        named_drills+=("$2")
+        shift
+      done ;;
+    --list-drills) printf '%s\n' "${drills[@]}"; exit 0 ;;
     --group)
       contains "${2:-}" quick "${slow_groups[@]}" || refuse "--group needs one of: quick ${slow_groups[*]}"
       suites+=("$2"); shift ;;
@@ -70,12 +84,19 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-if [ ${#suites[@]} -eq 0 ]; then
-  suites=("${projects[@]}" quick)
-  export MAILCLUSTER_TIER=quick MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-40}
+export MAILCLUSTER_TIER=full
+if [ ${#named_drills[@]} -gt 0 ]; then
+  [ ${#suites[@]} -eq 0 ] || refuse "--drills cannot be combined with --full, --group or --only."
+  suites=("${named_drills[@]}")
+  MAILCLUSTER_TIER=drill
+elif [ ${#suites[@]} -eq 0 ]; then
+  suites=("${quick_projects[@]}" quick)
+  MAILCLUSTER_TIER=quick
+elif [ "${suites[*]}" = tls ]; then
+  refuse "This group has only a drill. Run: ./test.sh --drills tls"
 fi
 [ -n "$build" ] || [ "${suites[*]}" != Analyzers ] || refuse "The analyzers run in the build. Leave out --no-build."
-if contains fuzz "${suites[@]}"; then suites=("${suites[@]/#Shared.Fuzz/fuzz}"); fi # the same targets, for longer
+if contains fuzz "${suites[@]}"; then suites=("${suites[@]/#Shared.Fuzz/fuzz}"); fi # the same targets
 if contains objects "${suites[@]}"; then suites+=(object-store); fi # the part of this group in Actors.Tests
 
 if [ ${#seeds[@]} -gt 0 ]; then
@@ -92,7 +113,8 @@ selected() {
 }
 
 show_projects() {
-  sed -u -e '/Restored \|Determining projects\|up-to-date for restore\|Skipping analyzers/d' -e 's/^ *\(.*\) -> .*/   \1/'
+  sed -u -e '/Restored \|Determining projects\|up-to-date for restore\|Skipping analyzers/d' \
+    -e '/^$\|^Build succeeded\|^ *0 \(Warning\|Error\)\|^Time Elapsed/d' -e 's/^ *\(.*\) -> .*/   \1/'
 }
 
 # Only the slow integration groups start the program often enough to gain from compiling it ahead of time.
@@ -139,7 +161,7 @@ lower_priority() {
 prepare() {
   local code=0
   lower_priority 5
-  { ! contains "$1" "${suites[@]}" || "$2"; } >"TestResults/$1.log" 2>&1 || code=$?
+  { ! contains "$1" "${suites[@]}" || "$2"; } >"TestResults/$1.build.log" 2>&1 || code=$?
   touch "TestResults/$1.built"
   return $code
 }
@@ -153,24 +175,25 @@ old_job=$!
 [ -z "$build" ] || build_tests || { wait; failed=1; echo "The build failed."; finish; }
 prepare packages ./package.sh &
 packages_job=$!
-wait "$installing"
+wait "$installing" || { wait; failed=1; echo "The programs that the tests need were not installed."; finish; }
 [ -z "$coverage" ] || tests/coverage.sh prepare || { wait; failed=1; finish; }
 
+echo "== tests, after $SECONDS s"
 sync -f . # otherwise the build's output is written to the disk while the first tests wait for it
 tests/watch-stalls.sh $$ TestResults/disk-probe >TestResults/stalls.log 2>&1 &
 
 # The long simulation depends on no timer, so it runs beside the queue at a lower priority.
 background=() simulation=$(selected Simulation)
-if contains seeds "${suites[@]}"; then background=("$(selected Simulation seeds)") simulation=; fi
+if contains seeds "${suites[@]}"; then background=(seeds) simulation=; fi
 
 # "alone" are the classes of the joined groups that need the machine lock, and "parallel" are the others.
-# Frontend.Tests and "upgrades" need that lock briefly too, so they start when "alone" has probably ended.
-# "packages" comes early, because it builds a checkout, and the compiler server exits after ten idle minutes.
+# The longest suites start first, so that none of them ends alone. "packages" comes early, because its drill builds a
+# checkout, and the compiler server exits after ten idle minutes.
 JOINED_GROUPS=$(selected quick "${joined_groups[@]}")
 export JOINED_GROUPS
-read -ra queue <<<"${JOINED_GROUPS:+alone} $(selected packages) ${JOINED_GROUPS:+parallel} \
-  $(selected Actors.Tests Frontend.Tests upgrades | tr + ' ') $simulation $(selected object-store kubernetes Shared.Tests \
-  fuzz Shared.Fuzz Deployment ActorKit.Tests Remote.Tests Lint Tidy.Tests Calendars.Tests LoadTest.Tests | tr + ' ')"
+read -ra queue <<<"$(selected Frontend.Tests) ${JOINED_GROUPS:+alone} $(selected packages) ${JOINED_GROUPS:+parallel} \
+  $(selected upgrades Actors.Tests | tr + ' ') $simulation $(selected object-store kubernetes ActorKit.Tests \
+  Shared.Tests fuzz Shared.Fuzz Deployment Remote.Tests Lint Tidy.Tests Calendars.Tests LoadTest.Tests | tr + ' ')"
 read -ra last <<<"$(selected load)"
 runs=("${background[@]}" "${queue[@]}" "${last[@]}")
 for name in "${runs[@]}"; do
@@ -183,15 +206,18 @@ done
 run() {
   local name
   for name in "$@"; do
-    echo "== $name, $SECONDS s after the start"
     if [ -n "$coverage" ]; then tests/coverage.sh run "$name"; else tests/run-suite.sh "$name"; fi
   done
 }
 
-# wait_for JOB LOG
+# wait_for JOB GROUP: waits for "prepare", and shows its output if it has failed.
 wait_for() {
-  wait "$1" || failed=$((failed + 1))
-  cat "TestResults/$2.log"
+  if wait "$1"; then
+    grep 'is not tested' "TestResults/$2.build.log"
+  else
+    failed=$((failed + 1))
+    cat "TestResults/$2.build.log"
+  fi
 }
 
 # Runs each entry of the queue that the other worker has not taken.
@@ -205,7 +231,7 @@ work() {
 }
 
 # Many tests run one at a time and often wait, so two workers share the queue. The group "load" needs both cores.
-{ lower_priority 5; run "${background[@]}"; } >TestResults/untimed.log 2>&1 &
+{ lower_priority 5; run "${background[@]}"; } &
 untimed_job=$!
 work &
 worker_job=$!
@@ -213,17 +239,15 @@ work
 wait "$worker_job" || failed=$((failed + 1))
 wait_for "$old_job" upgrades
 wait_for "$packages_job" packages
-wait_for "$untimed_job" untimed
+wait "$untimed_job" || failed=$((failed + 1))
 run "${last[@]}"
 [ -z "$coverage" ] || tests/coverage.sh report || failed=$((failed + 1))
 
-echo "== the slowest test classes, in seconds; all are in TestResults/*.seconds"
-for name in "${runs[@]}"; do cat "TestResults/$name.seconds"; done | sort -rn | head -n 15
 for name in "${runs[@]}"; do
   read -r p f s <"TestResults/$name.counts"
   passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
   if [ "$f" -gt 0 ]; then
-    echo "== $name: $f failed; up to ten follow"
+    echo "== $name: $f failed; up to ten follow, and all are in TestResults/$name.log"
     head -n 60 "TestResults/$name.failures"
   fi
 done

@@ -4,7 +4,9 @@
 # Debian has no Helm or Kubernetes servers, so the group "kubernetes" gets them from conda-forge. So do the groups
 # "objects" and "upgrades" for Garage, an S3 server.
 #
-#   tests/install-tools.sh SUITE...
+# The quick tier gets clients and PostgreSQL, but no other server. No installed package is ever removed.
+#
+#   [MAILCLUSTER_TIER=quick] tests/install-tools.sh SUITE...
 set -euo pipefail
 
 # Each entry is PROGRAM:PACKAGE. PROGRAM is a command, or an absolute path that may contain wildcards.
@@ -15,21 +17,27 @@ readers=(getmail:getmail6 mutt:mutt mbsync:isync offlineimap:offlineimap3)
 dovecot=(dovecot:dovecot-core /usr/lib/dovecot/pop3:dovecot-pop3d /usr/lib/dovecot/imap:dovecot-imapd)
 chromium='chromium-headless-shell:chromium-headless-shell'
 gssapi=('/usr/lib*/*/gssntlmssp/gssntlmssp.so:gss-ntlmssp')
+clients=("${readers[@]}" "${gssapi[@]}" swaks:swaks '/usr/lib/*/perl5/*/Net/SSLeay.pm:libnet-ssleay-perl' mpop:mpop
+  fetchmail:fetchmail msmtp:msmtp gsasl:gsasl)
+dateutil=/usr/lib/python3/dist-packages/dateutil:python3-dateutil
 
 needs() {
+  if [ "${MAILCLUSTER_TIER:-}" = quick ]; then
+    echo "${basics[@]}" "${clients[@]}" "$dateutil" xmllint:libxml2-utils
+    return
+  fi
   case $1 in
     Lint) echo flake8:flake8 mypy:mypy shellcheck:shellcheck ;;
     Shared.Tests) echo sieve-test:dovecot-sieve ;;
     Actors.Tests) echo "${postgres[@]}" pgbouncer:pgbouncer ;;
-    Remote.Tests) echo /usr/sbin/opendkim:opendkim openssl:openssl ;;
-    Calendars.Tests) echo /usr/lib/python3/dist-packages/dateutil:python3-dateutil ;;
+    Remote.Tests) echo /usr/sbin/opendkim:opendkim openssl:openssl smtp-sink:postfix ;;
+    Calendars.Tests) echo "$dateutil" ;;
     Frontend.Tests) echo promtool:prometheus xmllint:libxml2-utils "${gssapi[@]}" "${postgres[@]}" ;;
     Deployment) echo promtool:prometheus haproxy:haproxy openssl:openssl ;;
     quick | operations)
-      echo "${basics[@]}" "${readers[@]}" "${gssapi[@]}" promtool:prometheus
-      echo swaks:swaks '/usr/lib/*/perl5/*/Net/SSLeay.pm:libnet-ssleay-perl' mpop:mpop fetchmail:fetchmail msmtp:msmtp
+      echo "${basics[@]}" "${clients[@]}" promtool:prometheus
       echo smtp-source:postfix node:nodejs /usr/share/nodejs/nodemailer:node-nodemailer
-      echo krb5kdc:krb5-kdc kadmin.local:krb5-admin-server kinit:krb5-user gsasl:gsasl
+      echo krb5kdc:krb5-kdc kadmin.local:krb5-admin-server kinit:krb5-user
       echo "${dovecot[@]}" fail2ban-regex:fail2ban ;;
     certificates) echo "${basics[@]}" pebble:pebble thunderbird:thunderbird ;;
     crashes) echo "${basics[@]}" eatmydata:eatmydata ;;
@@ -160,7 +168,7 @@ install_from_npm "$@"
 
 if [ "$(id -u)" != 0 ]; then
   echo "Some tests are skipped because programs are missing. To install them:"
-  echo "  sudo apt-get install -y --no-install-recommends ${packages[*]}"
+  echo "  sudo apt-get install -y --no-remove --no-install-recommends ${packages[*]}"
   exit 0
 fi
 
@@ -169,6 +177,16 @@ export DEBIAN_FRONTEND=noninteractive
 log=$(mktemp)
 temporary=("$log")
 trap 'rm -f "${temporary[@]}"' EXIT
+
+# Postfix, for example, would replace the machine's own mail server.
+install=(apt-get -qq install -y --no-install-recommends)
+apt-get -qq update >"$log" 2>&1 || true
+removed=$("${install[@]}" --simulate "${packages[@]}" 2>>"$log" | awk '$1 == "Remv" { print $2 }' | xargs) || true
+if [ -n "$removed" ]; then
+  echo "No package was installed, because that would remove: $removed"
+  echo "Run these tests in a container or a virtual machine. ./test.sh without options needs no mail server."
+  exit 1
+fi
 
 # The tests start their own servers, so no package may start a service or set one up.
 if [ ! -e /usr/sbin/policy-rc.d ]; then
@@ -180,11 +198,11 @@ mkdir -p /etc/postgresql-common
 if [ ! -e /etc/postgresql-common/createcluster.conf ]; then
   echo 'create_main_cluster = false' >/etc/postgresql-common/createcluster.conf
 fi
-if command -v debconf-set-selections >/dev/null; then
+if [[ " ${packages[*]} " == *" postfix "* ]] && command -v debconf-set-selections >/dev/null; then
   echo 'postfix postfix/main_mailer_type select No configuration' | debconf-set-selections
 fi
 
-if ! { apt-get -qq update && apt-get -qq install -y --no-install-recommends "${packages[@]}"; } >"$log" 2>&1; then
+if ! "${install[@]}" --no-remove "${packages[@]}" >>"$log" 2>&1; then
   tail -n 20 "$log"
   echo "The packages could not be installed. The tests that need them will fail."
 fi

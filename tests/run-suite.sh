@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # Runs one test suite that is already built. Called by ./test.sh, which lists the suites.
 # Writes "PASSED FAILED SKIPPED" to TestResults/SUITE.counts, the seconds of each class to TestResults/SUITE.seconds,
-# and the name and message of each failed test to TestResults/SUITE.failures.
-# SUITE can also be "Simulation+seeds", or "alone" or "parallel" for that part of the integration groups in
+# and the name and message of each failed test to TestResults/SUITE.failures. The output of the runner goes to
+# TestResults/SUITE.log, and only its progress and its failures are shown.
+# SUITE can also be "alone" or "parallel" for that part of the integration groups in
 # JOINED_GROUPS, which are separated by "+".
 #
-#   [FILTER=TEXT] [FUZZ_SECONDS=N] [TIME_LIMIT=SECONDS] tests/run-suite.sh SUITE
+#   [MAILCLUSTER_TIER=quick|full|drill] [FILTER=TEXT] [FUZZ_SECONDS=N] [TIME_LIMIT=SECONDS] tests/run-suite.sh SUITE
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
 
@@ -13,7 +14,7 @@ suite=$1 filter=${FILTER:-} fuzz_seconds=${FUZZ_SECONDS:-1}
 results=$PWD/TestResults/$suite
 time_limit=${TIME_LIMIT:-2400} # for a process that hangs as a whole; tests/Harness limits each test
 groups=$suite
-export MAILCLUSTER_SUITE=$suite
+export MAILCLUSTER_SUITE=$suite MAILCLUSTER_TIER=${MAILCLUSTER_TIER:-full}
 if [[ $suite == alone || $suite == parallel ]]; then
   groups=$JOINED_GROUPS time_limit=${TIME_LIMIT:-4200}
   export MAILCLUSTER_PART=$suite
@@ -34,7 +35,7 @@ case $suite in
   Frontend.Tests) export DOTNET_TC_CallCountThreshold=400 ;; # most of its code runs only a few hundred times
   Simulation) # too short to gain from profiles
     export DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=100 DOTNET_gcServer=0 DOTNET_GCgen0size=8000000 ;;
-  *seeds) # it runs at low priority, where the threads of the server collector spin for each other
+  seeds) # it runs at low priority, where the threads of the server collector spin for each other
     export DOTNET_TieredPGO=1 DOTNET_gcServer=0 DOTNET_GCgen0size=8000000 ;;
   [A-Z]* | fuzz) ;;
   *) export DOTNET_TC_CallCountingDelayMs=64 DOTNET_TC_CallCountThreshold=2000 ;; # nodes live for seconds
@@ -79,7 +80,6 @@ run_xunit() {
   local program=tests/$1/bin/Release/net10.0/MailCluster.$1 xml=$results.xml code=0
   shift
   [ -z "$filter" ] || set -- "$@" -method "*$filter*"
-  [ "${MAILCLUSTER_TIER:-}" != quick ] || set -- "$@" -class- '*.Postgres*'
   rm -f "$xml"
   timeout -k 10 "$time_limit" "$program" -noLogo -noColor "$@" -xml "$xml" || code=$?
   if [ ! -s "$xml" ]; then
@@ -148,21 +148,22 @@ run_groups() {
   run_xunit Integration "${arguments[@]}"
 }
 
+if [ "$MAILCLUSTER_TIER" = drill ]; then fuzz_seconds=${FUZZ_SECONDS:-3}; fi
+: >"$results.log"
+tail -n +1 -f --pid=$$ "$results.log" | grep --line-buffered "^   $suite: [0-9]* %" &
+
 case $suite in
   Lint) [ -n "$filter" ] || run_lint ;;
-  Shared.Fuzz) [ -n "$filter" ] || run_fuzz "$fuzz_seconds" ;;
-  fuzz) [ -n "$filter" ] || run_fuzz $((fuzz_seconds > 3 ? fuzz_seconds : 3)) ;;
+  Shared.Fuzz | fuzz) [ -n "$filter" ] || run_fuzz "$fuzz_seconds" ;;
   ActorKit.Tests) run_xunit2 ;;
-  Simulation) MAILCLUSTER_SEEDS=${MAILCLUSTER_SEEDS:-200} run_xunit Simulation ;;
-  Simulation+seeds) run_xunit Simulation ;;
-  seeds) run_xunit Simulation -method '*_hold_under_random_faults*' ;;
+  seeds) run_xunit Simulation ;;
   Actors.Tests) run_xunit Actors.Tests -trait- Group=objects ;;
   object-store) run_xunit Actors.Tests -trait Group=objects ;;
   Deployment) run_xunit Deployment -trait- Group=kubernetes ;;
   kubernetes) run_xunit Deployment -trait Group=kubernetes ;;
   [A-Z]*) run_xunit "$suite" ;;
   *) run_groups ;;
-esac
+esac >>"$results.log" 2>&1
 
 # A skipped test is a failure if its programs could have been installed. Root can install Debian's packages, and
 # micromamba the Kubernetes tools and Garage.
@@ -176,5 +177,8 @@ elif [ "$skipped" -gt 0 ] && ! command -v micromamba >/dev/null; then
 fi
 failed=$((failed + skipped - excused)) skipped=$excused
 echo "$passed $failed $skipped" >"$results.counts"
+if [ "$failed" -gt 0 ]; then
+  grep -vE "^   $suite: [0-9]+ %|^  (Discovering|Discovered|Starting|Finished):" "$results.log"
+fi
 cpu_seconds=$(($(sed 's/.*) //' /proc/$$/stat | awk '{ print $14 + $15 }') / $(getconf CLK_TCK))) # of its children
 echo "$suite: $passed passed, $failed failed, in $SECONDS s and $cpu_seconds CPU s"

@@ -119,6 +119,7 @@ public sealed class ContentTests
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public void Mutated_data_is_refused_or_else_kept_unchanged_and_can_be_queried()
     {
         var sample = Encoding.UTF8.GetString(Calendar(

@@ -56,6 +56,7 @@ public sealed class MeetingComparisonTests : MeetingCalendars
     [InlineData($"{Rule}WEEKLY;COUNT=3", $"{Rule}WEEKLY;UNTIL=20260301", "Other")]
     [InlineData($"{Rule}WEEKLY", "DTSTART:20260105T090000Z|DURATION:PT1H|RRULE:FREQ=WEEKLY", "Other")]
     [InlineData("DTSTART:20260105T000000Z|DURATION:P1D", "DTSTART;VALUE=DATE:20260105", "Other")]
+    [Trait("Tier", "full")]
     public void Times_and_rules_are_compared_by_their_instances(string before, string after, string change)
     {
         Send(Save(Host, Version(before)));

@@ -64,6 +64,13 @@ public sealed class RunningNode : IAsyncLifetime
             settings[$"MailCluster:{key}"] = value;
         }
 
+        // The tarpit would cost each refused command five seconds.
+        for (var listener = 0; settings.ContainsKey($"MailCluster:Smtp:Bindings:{listener}:Endpoint"); listener++)
+        {
+            settings.TryAdd($"MailCluster:Smtp:Bindings:{listener}:TarpitInterval", "00:00:00");
+            settings.TryAdd($"MailCluster:Smtp:Bindings:{listener}:AuthTarpitInterval", "00:00:00");
+        }
+
         var configuration = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
         var options = ConfigurationLoader.Load(configuration, null, DataDirectory).Options;
         if (options.Store.Kind == StoreKind.Sqlite)

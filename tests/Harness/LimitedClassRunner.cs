@@ -35,8 +35,9 @@ internal sealed class LimitedClassRunner(ProgressLines progress) : XunitTestClas
             return errors.HasExceptions
                 ? await base.RunTestCase(ctxt, testCase)
                 : await new CaseRunner().Run(
-                    testCase, tests, ctxt.MessageBus, errors, ctxt.CancellationTokenSource,
-                    testCase.TestCaseDisplayName, testCase.SkipReason, ctxt.ExplicitOption, ctxt.ConstructorArguments);
+                    testCase, [.. tests.Where(TestTier.IncludesRow)], ctxt.MessageBus, errors,
+                    ctxt.CancellationTokenSource, testCase.TestCaseDisplayName, testCase.SkipReason,
+                    ctxt.ExplicitOption, ctxt.ConstructorArguments);
         }
     }
 

@@ -6,7 +6,7 @@ namespace MailCluster.Harness;
 
 /// <summary>
 /// Extends xunit with a <see cref="TimeLimit"/> for every test and class fixture, a <see cref="MachineLock"/> for the
-/// collection named Alone, and progress lines.
+/// collection named Alone, the selection of a <see cref="TestTier"/>, and progress lines.
 /// </summary>
 public sealed class LimitedFramework : XunitTestFramework
 {
@@ -23,7 +23,7 @@ public sealed class LimitedFramework : XunitTestFramework
         {
             // ./test.sh runs the two parts of tests/Integration in a process each.
             var part = Environment.GetEnvironmentVariable("MAILCLUSTER_PART");
-            IXunitTestCase[] selected = [.. testCases.Where(
+            IXunitTestCase[] selected = [.. TestTier.Select(testCases).Where(
                 test => part is null || IsAlone(test.TestCollection) == (part == "alone"))];
             var threads = executionOptions.MaxParallelThreads() ?? TestAssembly.CollectionBehavior?.MaxParallelThreads;
             using var slots = new SemaphoreSlim(threads > 0 ? threads.Value : Environment.ProcessorCount);

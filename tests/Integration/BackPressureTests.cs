@@ -52,6 +52,7 @@ public sealed class BackPressureTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-12")]
+    [Trait("Tier", "full")]
     public void A_node_in_a_small_container_refuses_while_its_memory_is_above_the_share_of_the_limit()
     {
         using MemoryGroup? group = MemoryGroup.TryMake(2048 * Mebibyte, out string problem);

@@ -8,6 +8,7 @@ namespace MailCluster.Integration;
 
 [Trait("Group", "certificates")]
 [Collection(nameof(Alone))]
+[Trait("Tier", "drill")]
 public sealed class CertificateClusterTests
 {
     private const string Name = "mail.customer.test";

@@ -77,6 +77,7 @@ public sealed class ClusterImportTests(SharedCluster shared) : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task Killing_the_owner_during_an_import_leaves_every_message_once()
     {
         const int Messages = 1200;

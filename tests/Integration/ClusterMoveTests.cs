@@ -11,6 +11,7 @@ namespace MailCluster.Integration;
 /// <summary>Moves a tenant between clusters on PostgreSQL with the commands of docs/moving.md, under load.</summary>
 [Collection(nameof(Serial))]
 [Trait("Group", "imports")]
+[Trait("Tier", "drill")]
 public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDisposable
 {
     /// <summary>The load uses all users but the last, who has a mail client.</summary>

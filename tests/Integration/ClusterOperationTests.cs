@@ -15,6 +15,7 @@ public sealed class ClusterOperationTests
     private const string Message = "Subject: x\r\n\r\nbody\r\n";
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void A_rolling_update_to_mutual_tls_stops_at_its_first_node_and_a_full_stop_turns_it_on()
     {
         using Workplace files = new();
@@ -49,6 +50,7 @@ public sealed class ClusterOperationTests
     [Theory]
     [InlineData("[::1]")]
     [InlineData("127.0.0.1")]
+    [Trait("Tier", "drill")]
     public void Nodes_that_listen_on_both_address_families_form_a_cluster(string advertised)
     {
         using Workplace files = new();
@@ -133,6 +135,7 @@ public sealed class ClusterOperationTests
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task The_pools_follow_their_settings_and_a_node_warns_if_the_server_cannot_carry_them()
     {
         using NodeCluster cluster = NodeCluster.Start(

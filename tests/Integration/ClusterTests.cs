@@ -85,6 +85,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void Cut_off_from_the_other_nodes_or_from_the_database_nothing_is_lost()
     {
         Tool.RequireRoot();
@@ -111,6 +112,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     /// Akka does not remove a dead member while a live one is unreachable. The isolated node must not block the others.
     /// </summary>
     [Fact]
+    [Trait("Tier", "drill")]
     public void While_a_node_is_cut_off_from_the_others_one_may_die_join_and_drain()
     {
         Tool.RequireRoot();
@@ -141,6 +143,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void A_node_whose_clock_is_an_hour_ahead_is_a_member_like_the_others()
     {
         Tool.Require("faketime");
@@ -163,6 +166,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void A_drain_during_a_database_outage_hands_over_shards_after_recovery()
     {
         using NodeCluster cluster = NodeCluster.Start(2, Users, OwnProcessForNode2, lease: Lease.Short);
@@ -176,6 +180,7 @@ public sealed class ClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void A_database_outage_gives_temporary_errors_and_service_resumes_afterwards()
     {
         using NodeCluster cluster = NodeCluster.Start(Nodes, Users, lease: Lease.Short);

@@ -12,6 +12,7 @@ namespace MailCluster.Integration;
 /// </summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "failover")]
+[Trait("Tier", "drill")]
 public sealed class DatabaseFailoverTests(ITestOutputHelper output)
 {
     private const int Nodes = 2;

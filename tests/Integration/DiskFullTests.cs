@@ -7,6 +7,7 @@ namespace MailCluster.Integration;
 public sealed class DiskFullTests
 {
     [Fact]
+    [Trait("Tier", "full")]
     public void A_full_disk_defers_mail_loses_nothing_and_recovers()
     {
         Tool.RequireRoot();

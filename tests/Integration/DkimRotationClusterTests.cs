@@ -7,6 +7,7 @@ namespace MailCluster.Integration;
 
 [Trait("Group", "cluster")]
 [Collection(nameof(Alone))]
+[Trait("Tier", "drill")]
 public sealed class DkimRotationClusterTests
 {
     private const string Domain = "example.test";

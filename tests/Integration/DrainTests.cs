@@ -10,6 +10,7 @@ public sealed class DrainTests
 {
     [Fact]
     [Trait("Requirement", "OXSMTP-EV-13")]
+    [Trait("Tier", "full")]
     public void An_open_transaction_is_finished_the_next_MAIL_gets_421_and_nobody_new_is_let_in()
     {
         using Workplace workplace = new();
@@ -47,6 +48,7 @@ public sealed class DrainTests
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public void A_client_that_does_not_finish_is_ended_with_421_at_the_end_of_DrainTimeout()
     {
         using Workplace workplace = new();
@@ -69,6 +71,7 @@ public sealed class DrainTests
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public void A_single_node_closes_an_idle_POP3_session_but_waits_for_one_that_has_deleted_mail()
     {
         using Workplace workplace = new();

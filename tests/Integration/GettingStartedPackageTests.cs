@@ -11,6 +11,7 @@ namespace MailCluster.Integration;
 /// </summary>
 [Collection(nameof(Serial))]
 [Trait("Group", "packages")]
+[Trait("Tier", "drill")]
 public sealed class GettingStartedPackageTests
 {
     private const string EnterView = """

@@ -6,6 +6,7 @@ namespace MailCluster.Integration;
 
 /// <summary>A new operator's first commands, with the built program in a temporary directory.</summary>
 [Trait("Group", "quick")]
+[Trait("Tier", "full")]
 public sealed class GettingStartedTests : IDisposable
 {
     private readonly Workplace _workplace = new();

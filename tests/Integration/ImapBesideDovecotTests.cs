@@ -10,6 +10,7 @@ namespace MailCluster.Integration;
 /// that allows it.
 /// </summary>
 [Trait("Group", "quick")]
+[Trait("Tier", "full")]
 public sealed class ImapBesideDovecotTests
 {
     private static readonly string[] SpecialFolders = ["Archive", "Drafts", "Junk", "Sent", "Trash"];

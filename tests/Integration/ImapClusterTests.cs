@@ -39,6 +39,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
 
     /// <summary>Each mailbox has several clients, spread over all nodes, while mail arrives.</summary>
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task Clients_get_consistent_responses_while_a_node_is_killed()
     {
         using NodeCluster cluster = NodeCluster.Start(Nodes, 6, ImapNode.Configure, lease: Lease.Short);
@@ -72,6 +73,7 @@ public sealed class ImapClusterTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void Mbsync_neither_duplicates_nor_loses_mail_when_the_owner_is_killed()
     {
         using NodeCluster cluster = NodeCluster.Start(Nodes, 1, ImapNode.Configure, lease: Lease.Short);

@@ -181,6 +181,7 @@ public sealed class ImapImportTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task A_killed_and_restarted_import_copies_every_message_once()
     {
         const int Messages = 1500;

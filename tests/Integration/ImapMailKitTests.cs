@@ -113,6 +113,7 @@ public sealed class ImapMailKitTests(ImapNode fixture) : IClassFixture<ImapNode>
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public void Compression_works_without_TLS()
     {
         using Workplace workplace = new();

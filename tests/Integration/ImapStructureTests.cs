@@ -45,6 +45,7 @@ public sealed class ImapStructureTests(ImapNode fixture) : IClassFixture<ImapNod
 
     [Theory]
     [MemberData(nameof(Samples))]
+    [Trait("Tier", "full")]
     public void Sent_and_appended_messages_are_fetched_unchanged_whole_and_by_part(string kind)
     {
         ImapSample sample = ImapSample.All.Single(each => each.Kind == kind);

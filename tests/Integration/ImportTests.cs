@@ -113,6 +113,7 @@ public sealed class ImportTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void An_importer_that_is_killed_and_begun_again_brings_every_message_once()
     {
         const int Messages = 3000;
@@ -139,6 +140,7 @@ public sealed class ImportTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task A_node_that_is_killed_and_started_again_gets_every_message_once_from_the_same_run()
     {
         const int Messages = 3000;

@@ -8,6 +8,7 @@ namespace MailCluster.Integration;
 
 /// <summary>GSSAPI (RFC 4752) with real tickets of a real KDC.</summary>
 [Trait("Group", "quick")]
+[Trait("Tier", "full")]
 public sealed partial class KerberosTests(KerberosNode fixture) : IClassFixture<KerberosNode>
 {
     private Node Node => fixture.Running;

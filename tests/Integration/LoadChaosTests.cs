@@ -18,6 +18,7 @@ public sealed class LoadChaosTests(ITestOutputHelper output) : IDisposable
     public void Dispose() => _workplace.Dispose();
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void A_cluster_that_is_cut_paused_and_killed_by_the_load_test_keeps_a_green_ledger()
     {
         Tool.RequireRoot();

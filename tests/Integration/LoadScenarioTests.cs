@@ -25,6 +25,7 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
     public void Dispose() => _workplace.Dispose();
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void Each_scenario_that_is_shipped_runs_for_a_few_seconds_with_a_green_ledger()
     {
         NodeSettings settings = new(_workplace) { SeedUsers = 200 };
@@ -116,6 +117,7 @@ public sealed partial class LoadScenarioTests(ITestOutputHelper output) : IDispo
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void A_server_without_metrics_is_measured_by_cgroup_until_it_is_idle()
     {
         Tool.RequireRoot();

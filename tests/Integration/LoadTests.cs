@@ -50,6 +50,7 @@ public sealed partial class LoadTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task A_node_that_is_killed_and_paused_under_load_keeps_a_green_ledger()
     {
         NodeSettings settings = new(_workplace) { SeedUsers = 20 };
@@ -86,6 +87,7 @@ public sealed partial class LoadTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void After_the_generator_was_killed_its_ledger_can_be_checked()
     {
         using Node node = Node.Start(DefaultLimits());

@@ -6,6 +6,7 @@ namespace MailCluster.Integration;
 
 [Trait("Group", "cluster")]
 [Collection(nameof(Alone))]
+[Trait("Tier", "drill")]
 public sealed class MasterKeyClusterTests
 {
     private const string Domain = "example.test";

@@ -9,6 +9,7 @@ namespace MailCluster.Integration;
 public sealed partial class NewUserTests
 {
     [Fact]
+    [Trait("Tier", "drill")]
     public void Run_sh_builds_and_serves_and_the_lines_it_prints_send_and_read_a_message()
     {
         Tool.Require("curl");

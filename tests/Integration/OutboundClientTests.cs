@@ -93,6 +93,7 @@ public sealed class OutboundClientHosts : IDisposable
 /// Real mail clients each send to three kinds of remote server and to the sender's own mailbox. All copies must match.
 /// </summary>
 [Trait("Group", "quick")]
+[Trait("Tier", "full")]
 public sealed class OutboundClientTests(OutboundClientHosts fixture) : IClassFixture<OutboundClientHosts>
 {
     private const string Body = "first line\n.\n..dots\n\tand a tab\nlast line\n";

@@ -53,6 +53,7 @@ public sealed class OutboundForwardTests(SendingNode fixture) : IClassFixture<Se
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public void An_alias_loop_across_two_nodes_ends_with_a_bounce()
     {
         using Workplace workplace = new();

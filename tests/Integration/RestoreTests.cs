@@ -81,6 +81,7 @@ public sealed class RestoreTests
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task Nodes_whose_database_was_restored_from_a_dump_start_only_once_that_is_accepted_at_one_of_them()
     {
         using NodeCluster cluster = NodeCluster.Start(2, ClusterUsers, lease: Lease.Short);

@@ -9,6 +9,7 @@ namespace MailCluster.Integration;
 /// </summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "load")]
+[Trait("Tier", "drill")]
 public sealed class RollingRestartTests(ITestOutputHelper output)
 {
     private const int Nodes = 3;

@@ -1,10 +1,8 @@
 using System.Net;
 using System.Text;
-using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using MailCluster.Integration.Upgrades;
 using MailCluster.Storage.Postgres;
-using MailCluster.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
 using Npgsql;
 using Xunit;

@@ -7,6 +7,7 @@ namespace MailCluster.Integration;
 
 /// <summary>A mechanism that the system cannot provide is not offered, and the reason is logged once.</summary>
 [Trait("Group", "quick")]
+[Trait("Tier", "full")]
 public sealed class SaslOfferTests
 {
     [Fact]

@@ -54,6 +54,7 @@ public sealed class SenderTests(ClientNode fixture) : IClassFixture<ClientNode>
 
     [Fact]
     [Trait("Requirement", "EX07-RFC-2821")]
+    [Trait("Tier", "full")]
     public void Postfix_s_smtp_source_sends_many_messages_over_many_sessions()
     {
         const int Messages = 400;
@@ -69,6 +70,7 @@ public sealed class SenderTests(ClientNode fixture) : IClassFixture<ClientNode>
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public void Smtp_source_sends_many_messages_over_one_session()
     {
         Tool.Require("smtp-source");

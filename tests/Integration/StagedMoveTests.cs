@@ -9,6 +9,7 @@ namespace MailCluster.Integration;
 
 /// <summary>Moves a domain from Postfix and Dovecot with the commands of docs/moving.md, while mail arrives.</summary>
 [Trait("Group", "imports")]
+[Trait("Tier", "drill")]
 public sealed partial class StagedMoveTests(ITestOutputHelper output) : IDisposable
 {
     private const string Heading = "Move from Postfix and Dovecot";

@@ -70,6 +70,7 @@ public sealed class StoredDataTests
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task A_database_from_before_object_storage_moves_to_objects_and_back()
     {
         using Workplace workplace = new();

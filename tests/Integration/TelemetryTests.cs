@@ -9,6 +9,7 @@ namespace MailCluster.Integration;
 /// <summary>Tests what an OpenTelemetry collector receives for a message that involves two nodes.</summary>
 [Collection(nameof(Serial))]
 [Trait("Group", "cluster")]
+[Trait("Tier", "drill")]
 public sealed class TelemetryTests
 {
     [Fact]

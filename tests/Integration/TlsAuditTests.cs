@@ -8,6 +8,7 @@ namespace MailCluster.Integration;
 /// <summary>Runs testssl.sh against the TLS ports with a realistic certificate. No finding may be above LOW.</summary>
 [Collection(nameof(Serial))]
 [Trait("Group", "tls")]
+[Trait("Tier", "drill")]
 public sealed class TlsAuditTests(ITestOutputHelper output)
 {
     private const string Name = "mail.example.test";

@@ -12,6 +12,7 @@ public sealed class TraceTests
     private const string Sender = "sender@elsewhere.test";
 
     [Fact]
+    [Trait("Tier", "full")]
     public void Message_and_login_outcomes_are_traced_and_counted()
     {
         using Workplace workplace = new();

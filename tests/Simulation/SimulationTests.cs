@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Simulation;
@@ -16,13 +15,16 @@ public sealed class SimulationTests
 
     private static readonly int TracedSeeds = SeedCount.Of(20);
 
-    /// <summary>Divides the seeds into batches, each of which fits into the time limit of a test.</summary>
-    public static TheoryData<int, int> Batches => new(TestSeed
-        .Range(int.Parse(
-            Environment.GetEnvironmentVariable("MAILCLUSTER_SEEDS") ?? "500", CultureInfo.InvariantCulture))
-        .Chunk(BatchSeeds).Select(static batch => (batch[0], batch.Length)));
+    private static readonly int Seeds = Environment.GetEnvironmentVariable("MAILCLUSTER_SEEDS") is { } given
+        ? int.Parse(given, CultureInfo.InvariantCulture)
+        : SeedCount.Of(BatchSeeds);
+
+    public static TheoryData<int, int> Batches => InBatches(TestSeed.Range(Seeds));
+
+    public static TheoryData<int, int> FurtherBatches => InBatches(TestSeed.Range(400, first: BatchSeeds + 1));
 
     [Theory, MemberData(nameof(Batches))]
+    [MemberData(nameof(FurtherBatches), Traits = ["Tier", "drill"])]
     public void Invariants_hold_under_random_faults(int first, int seeds)
     {
         var summary = SeedRunner.Run((ulong)first, seeds, static seed => SimulationRun.Of(seed));
@@ -61,6 +63,7 @@ public sealed class SimulationTests
         Assert.Null(SimulationRun.Of(seed).Failure);
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task The_same_seed_gives_the_same_run_in_every_process()
     {
         string[] traces = await Task.WhenAll(TracesAsync(), TracesAsync());
@@ -79,6 +82,7 @@ public sealed class SimulationTests
     [InlineData("NoScripts", "Sieve")]
     [InlineData("NoArchive", "I1")]
     [InlineData("IgnoredHold", "hold")]
+    [Trait("Tier", "drill")]
     public void A_planted_bug_is_found(string name, string invariant)
     {
         var planted = Enum.Parse<Planted>(name);
@@ -103,6 +107,10 @@ public sealed class SimulationTests
         Assert.True(found > 0, $"{name} is not found within {PlantedWithin} seeds.");
         TestContext.Current.SendDiagnosticMessage($"{name}: seed {found}");
     }
+
+    /// <summary>Divides the seeds into batches, each of which fits into the time limit of a test.</summary>
+    private static TheoryData<int, int> InBatches(IEnumerable<int> seeds) =>
+        new(seeds.Chunk(BatchSeeds).Select(static batch => (batch[0], batch.Length)));
 
     private static async Task<string> TracesAsync()
     {

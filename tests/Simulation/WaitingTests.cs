@@ -12,6 +12,7 @@ public sealed class WaitingTests
     [InlineData("SlowCommits, Drain")]
     [InlineData("SlowCommits, Crash")]
     [InlineData("Crash")]
+    [Trait("Tier", "full")]
     public void With_default_settings_no_command_fails_and_no_running_node_loses_its_lease(string delays)
     {
         var summary = SeedRunner.Run(

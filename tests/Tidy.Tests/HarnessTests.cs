@@ -34,6 +34,31 @@ public sealed class HarnessTests
         Assert.Matches("class fixture did not end", tests[nameof(PlantedFixture.Its_fixture_never_starts)].Value);
     }
 
+    [Theory]
+    [InlineData("quick", "*This_test*", "quick")]
+    [InlineData("full", "*This_test*", "full quick")]
+    [InlineData("drill", "*This_test*", "drill row")]
+    [InlineData(null, "*This_test*", "quick")]
+    [InlineData(null, "*_is_a_drill", "drill")]
+    [Trait("Tier", "full")]
+    public async Task Each_tier_runs_its_own_tests_and_rows(string? tier, string methods, string expected)
+    {
+        string file = Path.GetTempFileName();
+        ProcessStartInfo start = new(
+            Path.ChangeExtension(typeof(HarnessTests).Assembly.Location, null),
+            ["-explicit", "only", "-class", "*+Tiered", "-method", methods, "-reporter", "silent", "-xml", file])
+        {
+            Environment = { ["MAILCLUSTER_TIER"] = tier },
+            RedirectStandardOutput = true,
+        };
+        using Process run = Process.Start(start)!;
+        await run.WaitForExitAsync(TestContext.Current.CancellationToken);
+        string[] ran = [.. XDocument.Load(file).Descendants("output").Select(output => output.Value.Trim())];
+        File.Delete(file);
+
+        Assert.Equal(expected.Split(' '), ran.Order(StringComparer.Ordinal));
+    }
+
     /// <summary>Each call opens the file anew, so it competes as another process would.</summary>
     [Fact]
     public async Task The_machine_lock_has_one_holder_and_goes_to_the_one_that_waits()
@@ -52,6 +77,28 @@ public sealed class HarnessTests
         }
 
         (await third).Dispose();
+    }
+
+    public sealed class Tiered(ITestOutputHelper output)
+    {
+        [Theory(Explicit = true)]
+        [InlineData("quick")]
+        [InlineData("row", Traits = ["Tier", "drill"])]
+        public void This_test_has_a_drill_row(string name) => AssertRuns(name);
+
+        [Fact(Explicit = true)]
+        [Trait("Tier", "full")]
+        public void This_test_is_slow() => AssertRuns("full");
+
+        [Fact(Explicit = true)]
+        [Trait("Tier", "drill")]
+        public void This_test_is_a_drill() => AssertRuns("drill");
+
+        private void AssertRuns(string name)
+        {
+            Assert.NotNull(TestContext.Current.Test);
+            output.WriteLine(name);
+        }
     }
 
     public sealed class PlantedBlock

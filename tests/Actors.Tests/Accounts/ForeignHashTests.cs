@@ -16,6 +16,7 @@ public sealed class ForeignHashTests
 
     [Theory]
     [MemberData(nameof(OfDovecot))]
+    [Trait("Tier", "full")]
     public void A_Dovecot_hash_verifies_only_its_own_password(string scheme, string text)
     {
         var hash = Hash(text);
@@ -29,6 +30,7 @@ public sealed class ForeignHashTests
 
     [Theory]
     [MemberData(nameof(Published))]
+    [Trait("Tier", "full")]
     public void Published_test_vectors_verify(string text, string password) =>
         Assert.True(Hash(text).Matches(password));
 

@@ -291,6 +291,7 @@ public sealed class PasswordVerifierTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_full_hashing_queue_is_a_temporary_failure()
     {
         using var verifier = new PasswordVerifier(

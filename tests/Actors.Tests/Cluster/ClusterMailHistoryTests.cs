@@ -1,7 +1,6 @@
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
-using MailCluster.Testing;
 using Xunit;
 using static MailCluster.Actors.Tests.Cluster.MailClusterRun;
 

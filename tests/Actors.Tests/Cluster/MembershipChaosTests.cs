@@ -1,4 +1,3 @@
-using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Cluster;

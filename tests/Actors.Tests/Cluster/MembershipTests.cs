@@ -1,6 +1,5 @@
 using MailCluster.Actors.Cluster;
 using MailCluster.Shared.Cluster;
-using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Cluster;

@@ -127,6 +127,7 @@ public sealed class RemoteMaildropTests
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public void A_large_removal_takes_one_commit_for_each_thousand_messages()
     {
         var run = WithLarge();

@@ -161,6 +161,7 @@ public sealed class MessageAcceptorTests
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public void A_reloading_mailbox_first_releases_its_pending_delivery()
     {
         for (var seed = 1ul; seed <= 300; seed++)

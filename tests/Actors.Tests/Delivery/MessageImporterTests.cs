@@ -74,6 +74,7 @@ public sealed class MessageImporterTests
     [Trait("Requirement", "STANXPOP3-C0007")]
     [Trait("Requirement", "STANXPOP3-C0008")]
     [Trait("Requirement", "STANXPOP3-C0009")]
+    [Trait("Tier", "full")]
     public void No_two_messages_of_a_mailbox_ever_show_the_same_unique_id()
     {
         foreach (var seed in TestSeed.Range(60))

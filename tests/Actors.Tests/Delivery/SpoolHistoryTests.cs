@@ -2,7 +2,6 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Tests.Mailboxes;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
-using MailCluster.Testing;
 using Xunit;
 using static MailCluster.Actors.Tests.Mailboxes.MailboxRun;
 

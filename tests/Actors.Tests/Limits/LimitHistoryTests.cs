@@ -1,6 +1,5 @@
 using MailCluster.Actors.Limits;
 using MailCluster.Shared;
-using MailCluster.Testing;
 using Xunit;
 using static MailCluster.Actors.Tests.Limits.LimitsRun;
 

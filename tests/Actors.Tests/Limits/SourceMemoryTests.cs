@@ -16,6 +16,7 @@ public sealed class SourceMemoryTests
     private const int Sources = 20_000;
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_source_with_a_window_takes_at_most_1400_bytes_and_one_with_a_permit_2200()
     {
         // Leave the previous test's stack, which still references that test's objects.
@@ -43,6 +44,7 @@ public sealed class SourceMemoryTests
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Tarpit_delays_are_capped_at_a_million_and_take_at_most_64_bytes_each()
     {
         // Leave the previous test's stack, which still references that test's objects.

@@ -37,7 +37,7 @@ public sealed class MaildropModelTests(ITestOutputHelper output)
         output.WriteLine($"MAILCLUSTER_SEED={seed}");
         try
         {
-            var run = new History(seed, Steps);
+            var run = new History(seed, SeedCount.Of(Steps));
             run.Check();
             output.WriteLine(run.Report);
         }

@@ -4,7 +4,6 @@ using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
-using MailCluster.Testing;
 using Xunit;
 using static MailCluster.Actors.Tests.Mailboxes.MailboxRun;
 

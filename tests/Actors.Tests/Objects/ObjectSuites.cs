@@ -10,6 +10,7 @@ public sealed class S3BodyTests(S3Fixture s3)
     : SealedBodySuite(new(new PostgresEngine(), s3)), IClassFixture<S3Fixture>;
 
 [Trait("Group", "objects")]
+[Trait("Tier", "drill")]
 public sealed class S3HttpsBodyTests(S3Fixture s3)
     : SealedBodySuite(new(new SqliteEngine(), s3, isSecure: true)), IClassFixture<S3Fixture>;
 

@@ -39,6 +39,7 @@ public sealed class S3DialectTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_owner_file_is_written_at_most_once_a_second_and_also_after_429()
     {
         var times = new ConcurrentQueue<long>();

@@ -1,6 +1,5 @@
 using MailCluster.Actors.Outbound;
 using MailCluster.Shared.Smtp;
-using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Outbound;

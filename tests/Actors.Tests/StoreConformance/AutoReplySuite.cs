@@ -65,6 +65,7 @@ public abstract class AutoReplySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Above_a_thousand_senders_the_oldest_are_evicted()
     {
         var alice = await Store.AddUserAsync();

@@ -233,6 +233,7 @@ public abstract class DirectorySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Ten_thousand_users_are_added_and_each_has_a_mailbox()
     {
         await Directory.AddDomainAsync("demo", "example.test", Token);

@@ -21,6 +21,7 @@ public abstract class ModelSuite(IStoreEngine engine) : StoreSuite(engine)
     private readonly List<(SpoolRow Row, StoreOperation.InsertBody Body, string Text)> _spooled = [];
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_store_holds_exactly_the_committed_data_across_crashes()
     {
         var seed = TestSeed.Get();

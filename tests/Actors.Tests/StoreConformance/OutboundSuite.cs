@@ -165,6 +165,7 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_cost_of_listing_queues_does_not_depend_on_their_length()
     {
         var body = Store.Body("text");

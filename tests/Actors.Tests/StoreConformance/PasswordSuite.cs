@@ -37,6 +37,7 @@ public abstract class PasswordSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_suspended_user_is_not_listed_as_lacking_credentials()
     {
         await Store.AddUserAsync();

@@ -35,6 +35,7 @@ public sealed class SqliteBackupTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_backup_is_a_consistent_snapshot_while_mail_arrives()
     {
         // Add enough data that the copy takes more than one step.

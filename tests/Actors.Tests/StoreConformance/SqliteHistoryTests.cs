@@ -162,6 +162,7 @@ public sealed class SqliteHistoryTests : IDisposable
     [InlineData(2L)]
     [InlineData(4_000_000_000L)]
     [InlineData(uint.MaxValue + 1L)]
+    [Trait("Tier", "full")]
     public async Task Restores_within_one_second_repeat_no_id(long nextUidValidity)
     {
         var alice = await FirstDayAsync();

@@ -106,6 +106,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Mail_that_predates_quotas_is_counted_during_migration()
     {
         MailboxId mailbox;
@@ -143,12 +144,15 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public Task An_upgrade_gives_imported_mailboxes_their_special_folders() => OldFolders.AssertCompletedAsync(_engine);
 
     [Fact]
+    [Trait("Tier", "full")]
     public Task A_store_that_predates_outbound_mail_migrates_completely() => OldSpool.AssertOpensWholeAsync(_engine);
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_WAL_restarts_under_continuous_writes()
     {
         _engine.Configure = options =>
@@ -169,6 +173,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_WAL_is_checkpointed_when_writing_pauses()
     {
         await using var store = await _engine.OpenAsync(TimeProvider.System);
@@ -274,6 +279,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Free_pages_are_reported_as_reusable_bytes_even_after_a_restart()
     {
         var time = new MovedTime();
@@ -304,6 +310,7 @@ public sealed class SqliteStoreTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Writes_fail_on_a_full_disk_and_recover_when_there_is_room()
     {
         if (Environment.UserName != "root" || !OperatingSystem.IsLinux())

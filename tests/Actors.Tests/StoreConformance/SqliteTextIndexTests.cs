@@ -8,6 +8,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 public sealed class SqliteTextIndexTests() : TextIndexSuite(new SqliteEngine())
 {
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Writes_are_merged_and_the_sweeper_frees_what_removed_rows_took()
     {
         var (alice, random) = (await Store.AddUserAsync(), new Random(TestSeed.Get()));
@@ -45,6 +46,7 @@ public sealed class SqliteTextIndexTests() : TextIndexSuite(new SqliteEngine())
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_matches_of_a_large_mailbox_are_listed_once()
     {
         var alice = await Store.AddUserAsync();

@@ -16,6 +16,7 @@ public sealed class Alone
 public abstract class StreamSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_message_of_150_MB_streams_in_and_out_in_little_memory()
     {
         const int chunks = 1200;

@@ -210,6 +210,7 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_store_from_before_the_index_loses_its_signatures_and_no_mail()
     {
         const CachedText signature = (CachedText)12;
@@ -225,6 +226,7 @@ public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task An_upgrade_counts_the_messages_that_are_already_stored()
     {
         var alice = await Store.AddUserAsync();

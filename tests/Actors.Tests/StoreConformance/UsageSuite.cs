@@ -67,6 +67,7 @@ public abstract class UsageSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task An_upgrade_counts_what_the_store_holds()
     {
         var (alice, bob) = (await Store.AddUserAsync(), await Store.AddUserAsync("bob", "second.test"));
@@ -83,6 +84,7 @@ public abstract class UsageSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task An_upgrade_turns_the_address_book_on_only_for_later_tenants()
     {
         await Store.AddUserAsync();

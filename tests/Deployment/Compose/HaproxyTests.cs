@@ -9,6 +9,7 @@ public sealed partial class HaproxyTests
     private const string ConfigurationFile = "deploy/haproxy/haproxy.cfg";
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Haproxy_accepts_its_configuration_without_a_warning()
     {
         var result = await Tool.RunAsync("haproxy", "-c", "-f", ConfigurationFile);
@@ -19,6 +20,7 @@ public sealed partial class HaproxyTests
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Haproxy_refuses_a_configuration_with_a_typo()
     {
         var file = Path.GetTempFileName();

@@ -26,6 +26,7 @@ public sealed partial class MonitoringTests
     [InlineData("check", "config", "prometheus.yml")]
     [InlineData("check", "rules", "mailcluster.rules.yml")]
     [InlineData("test", "rules", "mailcluster.rules.test.yml")]
+    [Trait("Tier", "full")]
     public async Task Promtool_finds_nothing_wrong(string verb, string what, string file)
     {
         var result = await Tool.RunAsync("promtool", verb, what, $"{Folder}/{file}");
@@ -35,6 +36,7 @@ public sealed partial class MonitoringTests
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Every_dashboard_expression_is_valid_PromQL()
     {
         var rules = PanelExpressions

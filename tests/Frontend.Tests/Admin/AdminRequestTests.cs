@@ -159,6 +159,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Null_or_a_wrong_type_anywhere_in_any_body_is_never_a_server_error()
     {
         await AddAnnAsync();
@@ -259,6 +260,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Every_route_that_changes_something_refuses_a_narrowing_parameter_that_it_does_not_have()
     {
         using var client = node.Client();

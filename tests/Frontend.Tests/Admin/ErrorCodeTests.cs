@@ -44,6 +44,7 @@ public sealed class ErrorCodeTests(RunningNode node) : IClassFixture<RunningNode
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_openapi_document_describes_the_code()
     {
         using var client = node.Client();

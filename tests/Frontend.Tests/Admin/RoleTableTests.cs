@@ -38,6 +38,7 @@ public sealed partial class RoleTableTests(RoleTableTests.Api api) : IClassFixtu
 
     [Theory]
     [MemberData(nameof(Routes))]
+    [Trait("Tier", "full")]
     public async Task Only_the_listed_roles_can_call_a_route_and_a_change_is_audited(string route)
     {
         var row = RoleTable.Rows.Single(one => one.Route == route);

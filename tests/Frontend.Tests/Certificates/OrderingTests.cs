@@ -52,6 +52,7 @@ public sealed class OrderingTests
     [InlineData(6, 66)]
     [InlineData(90, 66)]
     [InlineData(90, 50)]
+    [Trait("Tier", "full")]
     public async Task A_certificate_is_renewed_after_its_share_of_the_lifetime(int days, int percent)
     {
         await using var rig = await AcmeRig.StartAsync($"Acme:RenewAtPercent={percent}");
@@ -138,6 +139,7 @@ public sealed class OrderingTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "full")]
     public async Task Orders_are_paced_and_renewals_go_before_new_domains(bool isPostgres)
     {
         await using var rig = await AcmeRig.StartAsync(isPostgres, "Acme:MaxOrders=2", "Acme:OrderWindow=01:00:00");
@@ -206,6 +208,7 @@ public sealed class OrderingTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "full")]
     public async Task A_tenant_sees_only_its_domains_and_cannot_use_up_the_orders(bool isPostgres)
     {
         await using var rig = await AcmeRig.StartAsync(isPostgres);

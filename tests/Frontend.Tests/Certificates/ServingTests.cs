@@ -103,6 +103,7 @@ public sealed class ServingTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "full")]
     public async Task Certificates_follow_removed_and_renamed_domains(bool isPostgres)
     {
         await using var rig = await AcmeRig.StartAsync(isPostgres);

@@ -64,6 +64,7 @@ public sealed class MailOutTests(TwoNodes nodes) : IClassFixture<TwoNodes>
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Keys_sign_once_published_and_a_remote_server_verifies_the_signature()
     {
         await AddUsersAsync(nodes.Near, "signed.test", "ann");
@@ -86,6 +87,7 @@ public sealed class MailOutTests(TwoNodes nodes) : IClassFixture<TwoNodes>
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Keys_that_are_added_do_not_sign_yet()
     {
         await AddUsersAsync(nodes.Near, "added.test", "ann");

@@ -7,6 +7,7 @@ using Xunit;
 namespace MailCluster.Frontend.Tests.Cli;
 
 /// <summary>Runs the real program as a separate process.</summary>
+[Trait("Tier", "full")]
 public sealed class ServeTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("mailcluster-serve-");

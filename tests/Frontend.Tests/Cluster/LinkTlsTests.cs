@@ -24,6 +24,7 @@ public sealed class LinkTlsTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Nodes_with_the_same_CA_link_and_new_links_use_renewed_files()
     {
         var files = _authority.Issue("one");
@@ -44,6 +45,7 @@ public sealed class LinkTlsTests : IDisposable
     [Theory]
     [InlineData(false, "certificate_untrusted")]
     [InlineData(true, "certificate_expired")]
+    [Trait("Tier", "full")]
     public async Task An_invalid_peer_certificate_is_refused_in_both_directions_with_the_reason(
         bool isExpired, string reason)
     {
@@ -81,6 +83,7 @@ public sealed class LinkTlsTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_node_that_has_dialled_a_peer_with_a_bad_certificate_keeps_running()
     {
         await using var one = await LinkHost.StartAsync(1, options: Tls(_authority.Issue("one")));

@@ -10,6 +10,7 @@ namespace MailCluster.Frontend.Tests.Cluster;
 public sealed class UnreadConnectionTests
 {
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Nodes_link_although_Akka_has_lost_track_of_an_inbound_connection()
     {
         var (port, options) = (FreePort.Reserve(), new LinkOptions { HelloInterval = TimeSpan.FromSeconds(1) });

@@ -27,6 +27,7 @@ public sealed class JudgingTests
 
     [Theory]
     [MemberData(nameof(Ids))]
+    [Trait("Tier", "full")]
     public async Task Nonsense_from_the_server_passes_no_probe(string id)
     {
         var nonsense = new Dictionary<string, string> { [".*"] = "nonsense \t\u00ff 999999999999999999999" };

@@ -100,6 +100,7 @@ public sealed class ProbeTests
 
     [Theory]
     [MemberData(nameof(Ids))]
+    [Trait("Tier", "full")]
     public async Task A_right_answer_passes(string id)
     {
         var finding = await PlayAsync(id, []);
@@ -109,6 +110,7 @@ public sealed class ProbeTests
 
     [Theory]
     [MemberData(nameof(Ids))]
+    [Trait("Tier", "full")]
     public async Task A_wrong_answer_fails(string id)
     {
         // The remaining probes check the message content that RETR returns.

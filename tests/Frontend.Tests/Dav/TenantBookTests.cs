@@ -86,6 +86,7 @@ public sealed class TenantBookTests(DavNode node) : IClassFixture<DavNode>
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_large_tenant_is_searched_and_listed_in_parts_and_its_log_stays_bounded()
     {
         const int Users = 6000;

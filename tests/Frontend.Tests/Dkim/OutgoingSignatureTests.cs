@@ -66,6 +66,7 @@ public sealed partial class OutgoingSignatureTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Mail_verifies_through_an_import_a_change_of_algorithms_and_a_rotation()
     {
         // The record comes from the key itself, as the domain's previous server would have published it.

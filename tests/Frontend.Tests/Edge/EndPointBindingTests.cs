@@ -14,6 +14,7 @@ public sealed class EndPointBindingTests
     [InlineData("SHA256", 32)]
     [InlineData("SHA384", 48)]
     [InlineData("SHA512", 64)]
+    [Trait("Tier", "full")]
     public void Channel_binding_uses_the_hash_of_the_certificate_signature(string name, int length)
     {
         var hash = new HashAlgorithmName(name);

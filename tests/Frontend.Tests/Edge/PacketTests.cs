@@ -25,6 +25,7 @@ public sealed partial class PacketTests(RunningNode node, ITestOutputHelper outp
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Any_split_of_the_input_into_packets_gives_the_same_replies()
     {
         var random = Seeded();
@@ -46,6 +47,7 @@ public sealed partial class PacketTests(RunningNode node, ITestOutputHelper outp
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Any_grouping_of_pipelined_commands_gives_the_same_replies_as_one_by_one()
     {
         var random = Seeded();

@@ -49,6 +49,7 @@ public sealed class PostgresJunkLearningTests(PostgresFeedbackNode node) : JunkL
 public abstract class JunkLearningSuite(FeedbackNode node) : LearningUsers(node)
 {
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Junk_that_users_have_moved_is_filed_for_others_once_two_tenants_agree()
     {
         var (first, second, third) =

@@ -43,6 +43,7 @@ public sealed class ConversationTests
     [InlineData(-1, false)]
     [InlineData(1, true)]
     [InlineData(-1, true)]
+    [Trait("Tier", "full")]
     public void A_conversation_of_fifty_thousand_levels_keeps_all_messages_and_a_bounded_depth(int step, bool isCircle)
     {
         const int Count = 50_000;

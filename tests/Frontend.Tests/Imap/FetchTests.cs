@@ -240,6 +240,7 @@ public sealed class FetchTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_huge_header_is_truncated_for_the_envelope_but_complete_as_a_section()
     {
         var header = "Subject: first\r\nTo: a@x.test"
@@ -287,6 +288,7 @@ public sealed class FetchTests : IAsyncDisposable
     [Theory]
     [InlineData("Content-Type: message/rfc822\r\n\r\n")]
     [InlineData("Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n")]
+    [Trait("Tier", "full")]
     public async Task Fifty_thousand_levels_are_fetched_and_searched(string level)
     {
         var message = _bodies.Add(string.Concat(Enumerable.Repeat(level, 50_000)) + "\r\ninnermost\r\n");

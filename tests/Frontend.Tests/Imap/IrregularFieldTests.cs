@@ -138,6 +138,7 @@ public sealed class IrregularFieldTests
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Any_mixture_of_special_characters_is_read_and_loses_no_word()
     {
         string[] pieces =

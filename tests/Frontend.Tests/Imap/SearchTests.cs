@@ -169,6 +169,7 @@ public sealed class SearchTests
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Once_a_folder_is_indexed_only_candidates_and_new_mail_are_read()
     {
         List<FolderMessage> messages = [.. Enumerable.Range(0, 3000).Select(

@@ -80,6 +80,7 @@ public sealed class TextIndexerTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_full_queue_skips_messages_until_finished_ones_make_room()
     {
         var many = Enumerable.Repeat(Letters(1)[0], TextIndexer.WaitingMax);

@@ -21,6 +21,7 @@ public sealed class ChangingSourceTests(RunningNode node) : IClassFixture<Runnin
     [InlineData("Middle", "FETCH", "NO It is damaged", 4, "the folder Middle")]
     [InlineData("", "STATUS Middle", "NO Not now", 6, null)]
     [InlineData("", "STATUS Middle", "NO [NONEXISTENT] Not now", 6, null)]
+    [Trait("Tier", "full")]
     public async Task A_failed_command_does_not_stop_the_import_of_other_messages(
         string selected, string command, string response, int imported, string? skipped)
     {

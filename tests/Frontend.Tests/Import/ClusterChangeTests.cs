@@ -39,6 +39,7 @@ public sealed class ClusterChangeTests(TwoClusters clusters)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "full")]
     public async Task Every_feature_that_is_first_used_after_the_export_arrives(bool isFromPostgres)
     {
         var (from, to) = isFromPostgres ? (New, Old) : (Old, New);
@@ -62,6 +63,7 @@ public sealed class ClusterChangeTests(TwoClusters clusters)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "full")]
     public async Task Every_setting_that_is_removed_after_the_export_is_reported_and_then_removed(bool isFromPostgres)
     {
         var (from, to) = isFromPostgres ? (New, Old) : (Old, New);
@@ -86,6 +88,7 @@ public sealed class ClusterChangeTests(TwoClusters clusters)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Changed_credentials_arrive_and_a_later_switch_keeps_what_was_changed_here()
     {
         var d = await Old.AddTenantAsync();
@@ -122,6 +125,7 @@ public sealed class ClusterChangeTests(TwoClusters clusters)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Renamed_users_keep_their_mail_and_the_next_owner_of_an_address_gets_none_of_it()
     {
         var d = await Old.AddTenantAsync();
@@ -143,6 +147,7 @@ public sealed class ClusterChangeTests(TwoClusters clusters)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Domains_are_added_and_removed_also_after_an_export_and_import_by_the_previous_version()
     {
         var d = await Old.AddTenantAsync();
@@ -160,6 +165,7 @@ public sealed class ClusterChangeTests(TwoClusters clusters)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_ids_that_an_export_of_the_previous_version_lacks_arrive_with_the_move()
     {
         var d = await Old.AddTenantAsync();
@@ -183,6 +189,7 @@ public sealed class ClusterChangeTests(TwoClusters clusters)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_change_that_needs_trust_fails_the_run_and_the_wrong_cluster_changes_nothing()
     {
         var d = await Old.AddTenantAsync();
@@ -247,6 +254,7 @@ public sealed class ClusterChangeTests(TwoClusters clusters)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Items_keep_their_names_and_bytes_and_old_sync_tokens_end()
     {
         var d = await Old.AddTenantAsync();

@@ -8,6 +8,7 @@ namespace MailCluster.Frontend.Tests.Import;
 public sealed class ClusterVerifyTests(TwoClusters clusters)
 {
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Differences_are_reported_and_one_that_no_pass_corrects_reopens_the_old_mailbox()
     {
         var (from, to) = (clusters.Sqlite, clusters.Postgres);

@@ -169,6 +169,7 @@ public sealed class MboxTests
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public void A_hundred_thousand_messages_and_an_endless_line_take_constant_memory()
     {
         const int Messages = 100_000;

@@ -46,6 +46,7 @@ public sealed class MoveStateTests(TwoClusters clusters)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "full")]
     public async Task Nothing_expires_in_a_closed_mailbox_and_Trash_stays_in_a_suspended_one(bool isPostgres)
     {
         var (node, d) = (isPostgres ? New : Old, Old.NewName());
@@ -74,6 +75,7 @@ public sealed class MoveStateTests(TwoClusters clusters)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_nearly_full_mailbox_gets_no_warning_while_it_is_filled()
     {
         var d = await Old.AddTenantAsync();
@@ -88,6 +90,7 @@ public sealed class MoveStateTests(TwoClusters clusters)
     [Theory]
     [InlineData("start")]
     [InlineData("away")]
+    [Trait("Tier", "full")]
     public async Task Held_mail_goes_to_the_relay_host_and_its_alias_is_not_expanded_again(string command)
     {
         var d = await Old.AddTenantAsync();
@@ -107,6 +110,7 @@ public sealed class MoveStateTests(TwoClusters clusters)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Held_mail_keeps_REQUIRETLS_for_the_relay_host()
     {
         var d = await Old.AddTenantAsync();
@@ -153,6 +157,7 @@ public sealed class MoveStateTests(TwoClusters clusters)
     [Theory]
     [InlineData("ann")]
     [InlineData("vault")]
+    [Trait("Tier", "full")]
     public async Task The_archive_gets_one_copy_wherever_a_message_arrives(string switchedFirst)
     {
         var d = await Old.AddTenantAsync();

@@ -12,6 +12,7 @@ public sealed class RenamedFolderTests(SqliteNode node) : MaildirPasses(node)
     [InlineData(1, 2)]
     [InlineData(2, 3)]
     [InlineData(2, 2)]
+    [Trait("Tier", "full")]
     public async Task Another_copy_of_the_source_brings_a_rename_also_if_folders_share_a_UIDVALIDITY(
         int ofInbox, int ofVault)
     {
@@ -38,6 +39,7 @@ public sealed class RenamedFolderTests(SqliteNode node) : MaildirPasses(node)
     [InlineData("Vault", "New", "---x", "old", "INBOX=3 New=1 Vault=3")]
     [InlineData("Vault", "New", "", "copy", "INBOX=3 Vault=3")]
     [InlineData("Sent", "Sent Items", "---x", "copy", "INBOX=3 Sent=4")]
+    [Trait("Tier", "full")]
     public async Task A_new_folder_with_the_UIDVALIDITY_of_an_unlisted_one_does_not_replace_it(
         string unlisted, string added, string bodies, string host, string sizes)
     {

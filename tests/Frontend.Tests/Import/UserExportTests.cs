@@ -208,6 +208,7 @@ public sealed class UserExportTests
             StringComparison.Ordinal);
 
     [Fact]
+    [Trait("Tier", "full")]
     public void Any_text_gives_rows_or_faults()
     {
         string[] pieces = ["a@x", ",", ";", "|", "\t", "\"", " ", "\n", "\r", ":", "#", "smtp:", "<", ">", "{", "}", "\\", "\0"];

@@ -55,6 +55,7 @@ public abstract class EmailIndexSuite(IndexNode node)
     protected IndexNode Node => node;
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_owner_and_a_reader_of_two_folders_follow_random_imap_commands()
     {
         var seed = TestSeed.Get();

@@ -90,6 +90,7 @@ public abstract partial class MutatedCallSuite(WriteNodes nodes)
     protected WriteNodes Nodes => nodes;
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task No_argument_causes_a_server_failure_or_a_warning()
     {
         using var ann = await nodes.NewUserAsync();

@@ -77,6 +77,7 @@ public abstract partial class WriteSuite
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_stream_closes_after_a_state_and_resumes_from_its_last_event_id()
     {
         using var ann = await nodes.NewUserAsync();
@@ -114,6 +115,7 @@ public abstract partial class WriteSuite
     [InlineData("PUT", "lock", "'message':'Please pay.'", 0)]
     [InlineData("PATCH", "switches", "'off':['jmap']", 0)]
     [InlineData("DELETE", "sessions", "", 1)]
+    [Trait("Tier", "full")]
     public async Task Streams_and_subscriptions_end_with_their_login(string method, string path, string body, int left)
     {
         using var ann = await nodes.NewUserAsync();
@@ -142,6 +144,7 @@ public abstract partial class WriteSuite
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_verified_subscription_gets_each_change_once_until_its_service_says_it_is_gone()
     {
         using var ann = await nodes.NewUserAsync();
@@ -164,6 +167,7 @@ public abstract partial class WriteSuite
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_slow_service_delays_no_other_device_and_then_gets_the_latest_state()
     {
         using var ann = await nodes.NewUserAsync();

@@ -9,6 +9,7 @@ namespace MailCluster.Frontend.Tests.Lifecycle;
 public abstract partial class LifecycleSuite
 {
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_manuals_billing_calls_can_be_repeated_and_lose_no_mail()
     {
         const string Ann = "ann@smith.example", Secret = "plum kettle orbit";

@@ -34,6 +34,7 @@ public abstract partial class LifecycleSuite
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Mail_for_remote_targets_is_deferred_while_a_locked_tenants_queue_is_full()
     {
         var (d, other) = (await AddLockedWithCopyAsync(), await AddLockedWithCopyAsync());

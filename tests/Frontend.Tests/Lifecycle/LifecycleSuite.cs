@@ -53,6 +53,7 @@ public abstract partial class LifecycleSuite(LifecycleNode node)
     [Theory]
     [InlineData("tenant", "")]
     [InlineData("user", "ann@")]
+    [Trait("Tier", "full")]
     public async Task A_lock_ends_all_sessions_and_logins_fail_temporarily(string kind, string prefix)
     {
         var d = await node.AddTenantAsync();

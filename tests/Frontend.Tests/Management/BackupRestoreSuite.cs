@@ -31,6 +31,7 @@ public abstract class BackupRestoreSuite(ManagedNode node)
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_mailbox_gets_back_only_what_it_lacks_under_new_uids_also_after_a_rename()
     {
         var d = await node.AddTenantAsync();
@@ -80,6 +81,7 @@ public abstract class BackupRestoreSuite(ManagedNode node)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task An_erased_tenant_comes_back_with_settings_and_a_domain_of_another_tenant_is_left_out()
     {
         var (d, taken, other) = (await node.AddTenantAsync(), node.NewName(), await node.AddTenantAsync());

@@ -89,6 +89,7 @@ public sealed class RevokedLoginTests(SqliteNode node) : IClassFixture<SqliteNod
     [InlineData("imap", "PLAIN")]
     [InlineData("imap", "SCRAM-SHA-256")]
     [InlineData("pop3", "SCRAM-SHA-256")]
+    [Trait("Tier", "full")]
     public async Task Only_the_sessions_of_the_changed_password_end(string protocol, string mechanism)
     {
         var ann = $"ann@{await node.AddTenantAsync()}";

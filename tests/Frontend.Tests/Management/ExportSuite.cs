@@ -37,6 +37,7 @@ public abstract class ExportSuite(ManagedNode node)
     [Theory]
     [InlineData("maildir", "FSa")]
     [InlineData("mbox", "ROF")]
+    [Trait("Tier", "full")]
     public async Task An_exported_tenant_is_imported_again_with_users_aliases_and_mail(string format, string flags)
     {
         var (d, path) = (await node.AddTenantAsync(), node.NewPath());

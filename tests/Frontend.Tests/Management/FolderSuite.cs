@@ -48,6 +48,7 @@ public abstract class FolderSuite(ManagedNode node)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Expiry_counts_from_the_move_and_spares_other_folders_and_tenants()
     {
         var (d, other) = (await node.AddTenantAsync(), await node.AddTenantAsync());

@@ -37,6 +37,7 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "full")]
     public async Task An_export_with_secrets_moves_everything_to_the_other_engine(bool isFromPostgres)
     {
         var (from, to) = (Node(isFromPostgres), Node(!isFromPostgres));
@@ -74,6 +75,7 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_wrong_passphrase_or_a_missing_part_imports_nothing()
     {
         var (d, path, key) = ((await FullTenant.AddAsync(sqlite)).Name, sqlite.NewPath(), sqlite.NewPath());
@@ -210,6 +212,7 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "full")]
     public async Task A_restore_brings_back_what_its_dry_run_names_which_is_all_but_published_urls(bool isPostgres)
     {
         var node = Node(isPostgres);
@@ -267,6 +270,7 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task An_import_names_a_secret_that_an_earlier_import_left_out()
     {
         var (d, path, key) = ((await FullTenant.AddAsync(sqlite)).Name, sqlite.NewPath(), sqlite.NewPath());

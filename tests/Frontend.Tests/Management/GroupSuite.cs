@@ -97,6 +97,7 @@ public abstract class GroupSuite(ManagedNode node)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_address_follows_its_members_in_another_domain()
     {
         var (d, second) = (await AddTenantAsync(), node.NewName());
@@ -121,6 +122,7 @@ public abstract class GroupSuite(ManagedNode node)
     [InlineData("anybody", Accepted, Accepted)]
     [InlineData("tenant", TenantOnly, Accepted)]
     [InlineData("members", MembersOnly, MembersOnly)]
+    [Trait("Tier", "full")]
     public async Task Only_a_login_proves_a_writer(string writers, string outsider, string colleague)
     {
         var (d, other) = (await AddTenantAsync(), await node.AddTenantAsync());
@@ -156,6 +158,7 @@ public abstract class GroupSuite(ManagedNode node)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task No_alias_tag_or_catch_all_leads_round_the_restriction()
     {
         var (d, second, other) = (await AddTeamAsync(), node.NewName(), await node.AddTenantAsync());
@@ -209,6 +212,7 @@ public abstract class GroupSuite(ManagedNode node)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_bounce_reaches_a_restricted_group_only_for_the_mail_of_a_member()
     {
         var d = await AddTeamAsync();

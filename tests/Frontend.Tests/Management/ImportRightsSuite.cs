@@ -19,6 +19,7 @@ public abstract class ImportRightsSuite(ManagedNode node)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "full")]
     public async Task An_import_into_a_tenant_in_use_restores_deleted_rights_only_on_request(bool wasImported)
     {
         var (d, import) = await ExportFullTenantAsync();
@@ -52,6 +53,7 @@ public abstract class ImportRightsSuite(ManagedNode node)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task An_erased_user_returns_with_the_second_factor_but_without_rights()
     {
         var (d, import) = await ExportFullTenantAsync();

@@ -1,11 +1,6 @@
-using MailCluster.Actors.Cluster;
-using MailCluster.Admin.Exports;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Quotas;
-using MailCluster.Admin.Switches;
 using MailCluster.Frontend.Tests.SingleSignOn;
-using MailCluster.Shared.Cluster;
-using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Management;
@@ -24,6 +19,7 @@ public abstract class PartySuite(SignOnNode node, int seed)
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Generated_changes_over_every_route_agree_with_the_oracle_also_after_a_removal_and_an_export()
     {
         var (d, path) = (await node.AddTenantAsync(), node.NewPath());

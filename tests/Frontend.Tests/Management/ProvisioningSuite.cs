@@ -208,6 +208,7 @@ public sealed class QuotaCellTests
     [InlineData("quota", "1.07E+09", "fault")]
     [InlineData("quota", "-5M", "fault")]
     [InlineData("quota", "plenty", "fault")]
+    [Trait("Tier", "full")]
     public void A_quota_is_read_exactly_or_reported(string heading, string value, string expected)
     {
         var list = new UserList(null);

@@ -1,13 +1,11 @@
 using System.Net;
 using System.Reflection;
 using MailCluster.Actors.Accounts;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Recovery;
-using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Sending;
 using MailCluster.Storage;
 using MailCluster.Storage.Stores;
@@ -80,6 +78,7 @@ public abstract class RecoverySuite(ManagedNode node)
     [InlineData("recovery remove ann@{d}", false)]
     [InlineData("tenant terminate {d} --yes", false)]
     [InlineData("recovery forbid {d}", false)]
+    [Trait("Tier", "full")]
     public async Task A_reset_link_ends_when_its_account_changes(string commands, bool getsAnother)
     {
         await StartAsync();

@@ -61,6 +61,7 @@ public abstract class SessionSuite(ManagedNode node)
 public sealed class ClusterSessionTests(PostgresNode node) : IClassFixture<PostgresNode>
 {
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Sessions_of_another_node_are_listed_and_ended_and_a_silent_node_is_named()
     {
         var d = await node.AddTenantAsync();

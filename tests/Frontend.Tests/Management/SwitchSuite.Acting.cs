@@ -33,6 +33,7 @@ public abstract partial class SwitchSuite
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Containment_stops_and_lists_a_members_filter_and_the_mail_that_it_has_queued()
     {
         var d = await AddTeamAsync();

@@ -93,6 +93,7 @@ public abstract partial class SwitchSuite(ManagedNode node)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_contained_account_loses_its_access_and_its_queued_spam_but_no_incoming_mail()
     {
         var d = await AddTenantAsync();

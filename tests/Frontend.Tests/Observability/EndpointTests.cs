@@ -10,6 +10,7 @@ namespace MailCluster.Frontend.Tests.Observability;
 public sealed class EndpointTests(RunningNode node) : IClassFixture<RunningNode>
 {
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Metrics_pass_promtool_without_a_complaint()
     {
         Assert.SkipUnless(Environment.IsPrivilegedProcess || File.Exists("/usr/bin/promtool"),

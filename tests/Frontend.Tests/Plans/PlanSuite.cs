@@ -1,11 +1,6 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Sending;
-using MailCluster.Admin.Operations;
-using MailCluster.Admin.Plans;
 using MailCluster.Frontend.Tests.Management;
 using MailCluster.Frontend.Tests.SingleSignOn;
-using MailCluster.Shared.Cluster;
-using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Plans;

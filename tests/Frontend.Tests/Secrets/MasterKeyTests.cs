@@ -102,6 +102,7 @@ public sealed class MasterKeyTests : IAsyncLifetime
     [InlineData("wrong", "is the wrong one")]
     [InlineData("missing", "does not exist")]
     [InlineData(null, "Store.MasterKeyFile is not set")]
+    [Trait("Tier", "full")]
     public async Task A_wrong_or_missing_key_stops_the_start_and_names_the_right_one(string? file, string cause)
     {
         var id = await EncryptAsync();
@@ -134,6 +135,7 @@ public sealed class MasterKeyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Rotation_rewraps_the_data_key_and_keeps_the_old_file_for_earlier_backups()
     {
         var old = $"{_host.MasterKeyFile}.{await EncryptAsync()}";
@@ -153,6 +155,7 @@ public sealed class MasterKeyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Backup_and_restore_name_the_key()
     {
         var id = await EncryptAsync();
@@ -185,6 +188,7 @@ public sealed class MasterKeyTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Init_creates_the_key_encrypts_with_it_and_says_to_keep_a_copy()
     {
         using var host = new TestHost();

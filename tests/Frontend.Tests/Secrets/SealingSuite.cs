@@ -52,6 +52,7 @@ public abstract class SealingSuite(SealingNode node) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task After_sealing_no_copy_of_the_store_has_a_value_that_allows_guessing()
     {
         var many = Enumerable.Range(0, 1200).Select(number => ($"u{number}", (ScramKeys?)RandomKeys())).ToArray();
@@ -169,6 +170,7 @@ public abstract class SealingSuite(SealingNode node) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_restore_needs_the_key_of_the_backup_only_in_another_store()
     {
         await node.OkAsync($"admin add boss@{Domain} --tenant {Domain} --password", Password);

@@ -75,6 +75,7 @@ public sealed class DoctorTests : IAsyncLifetime
     [Theory]
     [InlineData("Defer", "error", "defers all mail")]
     [InlineData("Accept", "warning", "accepts mail unchecked")]
+    [Trait("Tier", "full")]
     public async Task A_stopped_milter_is_reported_with_its_effect_on_mail(string fallback, string status, string text)
     {
         Set("Smtp:Bindings:0:Milters:0:Address", FreeEndpoint());
@@ -86,6 +87,7 @@ public sealed class DoctorTests : IAsyncLifetime
     [Theory]
     [InlineData("\0\0\0\rO\0\0\0\u0006\0\0\0\0\0\0\0\0", "ok")]
     [InlineData("HTTP/1.1 400 Bad Request\r\n\r\n", "error")]
+    [Trait("Tier", "full")]
     public async Task A_listening_milter_must_answer_in_the_milter_protocol(string answer, string status)
     {
         using var milter = Listen();
@@ -172,6 +174,7 @@ public sealed class DoctorTests : IAsyncLifetime
     [InlineData("Outbound:HostName", "unknown.example.org", "reverse-dns", "error", "no A or AAAA record")]
     [InlineData("Tls:Certificates:0:KeyFile", "/nonexistent/key", "certificates", "error", "cannot be read")]
     [InlineData("Outbound:AuthorityFile", null, "certificates", "warning", "will not trust")]
+    [Trait("Tier", "full")]
     public async Task A_wrong_setting_is_named(string key, string? value, string check, string status, string text)
     {
         Set(key, value);
@@ -197,6 +200,7 @@ public sealed class DoctorTests : IAsyncLifetime
     [InlineData(Host, -1, "error", "expired on")]
     [InlineData(Host, 5, "warning", "expires on")]
     [InlineData("other.example.org", 60, "warning", "No configured certificate is valid for this name")]
+    [Trait("Tier", "full")]
     public async Task A_certificate_must_be_current_and_have_the_host_name(
         string name, int daysLeft, string status, string text)
     {
@@ -249,6 +253,7 @@ public sealed class DoctorTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Many_domains_are_all_checked_while_the_text_stays_short()
     {
         var names = await AddDomainsAsync(DomainCheck.PageSize + 1);
@@ -280,6 +285,7 @@ public sealed class DoctorTests : IAsyncLifetime
     [Theory]
     [InlineData("220 mx.example.net ESMTP\r\n", "ok", "QUIT")]
     [InlineData("554 listed\r\n", "error", null)]
+    [Trait("Tier", "full")]
     public async Task Only_the_named_server_is_probed(string greeting, string status, string? command)
     {
         using var server = Listen();
@@ -309,6 +315,7 @@ public sealed class DoctorTests : IAsyncLifetime
     [InlineData("INSERT INTO schema_version VALUES (9999, 'future', 0)", "error", "newer version")]
     [InlineData("DELETE FROM schema_version WHERE version > 3", "warning", "migrates the schema")]
     [InlineData("UPDATE history SET id = 'another'", "error", "store accept-restore")]
+    [Trait("Tier", "full")]
     public async Task A_store_that_a_node_would_change_or_refuse_is_reported(string sql, string status, string text)
     {
         using (var database = Database.Open(DatabaseFile, create: false, 64, TimeSpan.FromSeconds(1)))
@@ -346,6 +353,7 @@ public sealed class DoctorTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task On_postgresql_it_creates_no_table_and_reads_the_domains_beside_a_running_node()
     {
         Assert.SkipWhen(PostgresServer.Missing is not null, PostgresServer.Missing ?? "");
@@ -418,6 +426,7 @@ public sealed class DoctorTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task It_reports_missing_credentials_and_an_s3_server_that_is_down()
     {
         var credentials = Path.Combine(_host.Root, "credentials");

@@ -68,6 +68,7 @@ public sealed class InitTests : IDisposable
     [InlineData("alice", "alice")]
     [InlineData("alice@Example.ORG", "alice")]
     [InlineData("postmaster", "postmaster")]
+    [Trait("Tier", "full")]
     public async Task The_store_has_the_tenant_the_user_with_the_password_and_two_signing_keys(
         string user, string localPart)
     {
@@ -85,6 +86,7 @@ public sealed class InitTests : IDisposable
     [Theory]
     [InlineData("4w", 28)]
     [InlineData(null, null)]
+    [Trait("Tier", "full")]
     public async Task Trash_and_junk_expire_only_on_request(string? expiry, int? days)
     {
         await _host.InitAsync(expiry is null ? [] : ["--expiry", expiry]);
@@ -95,6 +97,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task It_prints_the_records_in_zone_syntax_with_a_labels_and_the_client_settings()
     {
         var lines = (await _host.InitAsync("--host", "mx.bücher.example", "--domain", "bücher.example")).Output
@@ -146,6 +149,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_certificate_is_checked_before_it_is_configured()
     {
         var (certificate, key) = TestCertificate.Write(_host.Root, "mx.example.org");
@@ -160,6 +164,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_unedited_file_of_the_debian_package_is_kept_under_another_name()
     {
         var packaged = await File.ReadAllBytesAsync(PackagedFile, Cancelled);
@@ -188,6 +193,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_store_with_a_domain_is_not_overwritten()
     {
         await _host.InitAsync("--password", "first");
@@ -201,6 +207,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_running_node_has_to_be_stopped_and_then_its_empty_store_is_used()
     {
         await using (await _host.OpenStoreAsync())
@@ -218,6 +225,7 @@ public sealed class InitTests : IDisposable
     [Theory]
     [InlineData("example.org")]
     [InlineData("mistyped.example")]
+    [Trait("Tier", "full")]
     public async Task After_an_interrupted_run_the_next_one_starts_over(string firstDomain)
     {
         await InterruptedInitAsync(firstDomain);
@@ -233,6 +241,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_run_that_was_killed_while_it_created_the_database_does_not_block_the_next_one()
     {
         SqliteLibrary.Load();
@@ -255,6 +264,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Only_the_owner_can_read_the_keys_even_in_a_directory_that_is_open_to_all()
     {
         Directory.CreateDirectory(_host.DataDirectory);
@@ -267,6 +277,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_example_certificate_only_has_to_be_uncommented()
     {
         await _host.InitAsync();

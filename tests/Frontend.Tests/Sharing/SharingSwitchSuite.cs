@@ -1,16 +1,10 @@
-using MailCluster.Actors.Cluster;
-using MailCluster.Admin.Exports;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Shares;
-using MailCluster.Admin.Switches;
 using MailCluster.Frontend.Tests.Dav;
 using MailCluster.Frontend.Tests.Feedback;
 using MailCluster.Shared.Accounts;
-using MailCluster.Shared.Cluster;
-using MailCluster.Storage.Transfers;
 using MailKit;
 using MailKit.Net.Imap;
-using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Sharing;

@@ -43,6 +43,7 @@ public sealed class ProviderDialectTests(SqliteSignOnNode node) : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Providers))]
+    [Trait("Tier", "full")]
     public async Task The_default_ID_token_and_access_token_name_the_same_person(string name)
     {
         var shapes = TokenShapes.All[name];

@@ -1,6 +1,4 @@
 using System.Text.Json.Nodes;
-using MailCluster.Actors.Cluster;
-using MailCluster.Admin.Exports;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Operations;
@@ -8,9 +6,7 @@ using MailCluster.Admin.SecondFactors;
 using MailCluster.Admin.Tokens;
 using MailCluster.Admin.Users;
 using MailCluster.Frontend.Tests.Management;
-using MailCluster.Shared.Cluster;
 using MailCluster.Storage.Stores;
-using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 using static MailCluster.Frontend.Tests.Import.TenantMove;
 
@@ -32,6 +28,7 @@ public abstract partial class ScimSuite
     [InlineData("domain rename # new.#;user suspend ann@new.#", "user suspend ann@new.# --undo", false)]
     [InlineData("user remove ann@# --for-good;user add ann@#", "admin link ann@# none", true)]
     [InlineData("shared-mailbox convert ann@#", "admin link ann@# bob@#", true)]
+    [Trait("Tier", "full")]
     public async Task An_administrator_is_locked_with_the_user_and_so_are_her_tokens_and_invitations(
         string leave, string undo, bool endsTokens)
     {
@@ -226,6 +223,7 @@ public abstract partial class ScimSuite
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "full")]
     public async Task A_token_from_before_a_containment_or_a_deactivation_stays_void(bool isContained)
     {
         await using var provider = await ConnectAsync();
@@ -247,6 +245,7 @@ public abstract partial class ScimSuite
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Tier", "full")]
     public async Task Ids_the_redirect_URI_and_recovery_codes_survive_an_export(bool areRowNumbers)
     {
         await using var provider = await ConnectAsync();

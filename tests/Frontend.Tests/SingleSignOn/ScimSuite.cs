@@ -2,8 +2,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using MailCluster.Actors.Collections;
 using MailCluster.Frontend.Tests.Feedback;
-using MailCluster.Shared.Cluster;
-using MailCluster.Storage.Stores;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.SingleSignOn;

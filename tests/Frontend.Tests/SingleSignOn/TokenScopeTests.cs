@@ -1,17 +1,8 @@
 using System.Net;
-using MailCluster.Actors.Cluster;
-using MailCluster.Admin.Exports;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Restores;
-using MailCluster.Admin.SingleSignOn;
-using MailCluster.Admin.Tokens;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Frontend.Tests.Management;
-using MailCluster.Shared.Cluster;
-using MailCluster.Storage.Backups;
-using MailCluster.Storage.Transfers;
-using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.SingleSignOn;
@@ -46,6 +37,7 @@ public sealed class TokenScopeTests(SqliteSignOnNode node)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_token_that_expires_restores_all_but_administrators_tokens_and_providers()
     {
         var (d, file) = (await node.AddTenantAsync(), Path.Combine(node.Running.DataDirectory, "brief-token"));

@@ -46,6 +46,7 @@ public abstract class TokenSuite(SignOnNode node) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_token_of_16_KiB_logs_in_to_every_protocol_with_both_mechanisms()
     {
         var token = _provider.TokenOf(Ann, $$"""{"groups":"{{new string('g', 11_950)}}"}""");
@@ -69,6 +70,7 @@ public abstract class TokenSuite(SignOnNode node) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_wrong_token_is_refused_with_its_reason_and_appears_nowhere()
     {
         await using var other = await TestProvider.StartAsync();
@@ -163,6 +165,7 @@ public abstract class TokenSuite(SignOnNode node) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_new_key_works_at_once_and_cached_keys_outlast_an_outage()
     {
         var old = _provider.TokenOf(Ann);
@@ -219,6 +222,7 @@ public abstract class TokenSuite(SignOnNode node) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Expired_tokens_lock_nobody_out_and_forged_ones_do()
     {
         for (var attempt = 0; attempt <= SignOnNode.FailuresPerUserMax; attempt++)
@@ -280,6 +284,7 @@ public abstract class TokenSuite(SignOnNode node) : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_Jmap_event_stream_ends_when_its_token_is_no_longer_valid()
     {
         using var client = new HttpClient { BaseAddress = node.Web };

@@ -5,6 +5,7 @@ namespace MailCluster.Integration.Calendars;
 
 [Trait("Group", "calendars")]
 [Collection(nameof(Alone))]
+[Trait("Tier", "drill")]
 public sealed class DavFailoverTests
 {
     /// <summary>The killed node both owns the mailbox and has the clients' connections.</summary>

@@ -6,6 +6,7 @@ namespace MailCluster.Integration.Directories;
 
 [Trait("Group", "directories")]
 [Collection(nameof(Serial))]
+[Trait("Tier", "drill")]
 public sealed class DirectoryClusterTests
 {
     [Fact]

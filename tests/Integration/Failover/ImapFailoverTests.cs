@@ -11,6 +11,7 @@ namespace MailCluster.Integration.Failover;
 /// </summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "failover")]
+[Trait("Tier", "drill")]
 public sealed class ImapFailoverTests(ITestOutputHelper output) : IDisposable
 {
     private const int Nodes = 3;

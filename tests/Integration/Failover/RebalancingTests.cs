@@ -8,6 +8,7 @@ namespace MailCluster.Integration.Failover;
 /// <summary>Adds a node to a cluster whose IMAP clients are all idle. The test acts as the load balancer.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "failover")]
+[Trait("Tier", "drill")]
 public sealed partial class RebalancingTests : IDisposable
 {
     private const int Users = 10;

@@ -10,6 +10,7 @@ namespace MailCluster.Integration.Failover;
 /// </summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "failover")]
+[Trait("Tier", "drill")]
 public sealed class ScalingTests(ITestOutputHelper output)
 {
     private const int Nodes = 6;

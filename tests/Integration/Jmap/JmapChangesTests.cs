@@ -8,17 +8,19 @@ namespace MailCluster.Integration.Jmap;
 [Trait("Group", "quick")]
 public sealed class JmapChangesTests(ITestOutputHelper output)
 {
-    [Fact]
-    public async Task Client_that_follows_changes_equals_a_fresh_listing()
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(2, 4, Traits = ["Tier", "drill"])]
+    public async Task Client_that_follows_changes_equals_a_fresh_listing(int firstSeed, int count)
     {
-        int seeds = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_JMAP_SEEDS"), out int n) ? n : 5;
+        int seeds = int.TryParse(Environment.GetEnvironmentVariable("MAILCLUSTER_JMAP_SEEDS"), out int n) ? n : count;
         using Workplace workplace = new();
         NodeSettings settings = new(workplace) { SeedUsers = 2 * seeds };
         ImapNode.Configure(settings);
         settings.Root["Web"] = JsonNode.Parse("""{ "Bindings": [ { "Endpoint": "127.0.0.1:0" } ] }""");
         settings.Root["Jmap"] = new JsonObject { ["Enabled"] = true };
         using Node node = Node.Start(settings);
-        int first = TestSeed.Get();
+        int first = TestSeed.Get(firstSeed);
         for (int run = 0; run < seeds; run++)
         {
             output.WriteLine($"MAILCLUSTER_SEED={first + run}");

@@ -75,6 +75,7 @@ public sealed class JmapClusterTests(SharedCluster shared, ITestOutputHelper out
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task Client_that_follows_changes_through_any_node_equals_a_fresh_listing()
     {
         int seed = TestSeed.Get();

@@ -27,7 +27,7 @@ public sealed class MailModelTests
     [Fact]
     public async Task Generated_traffic_between_three_tenants_keeps_I9_and_I12_to_I14()
     {
-        int seeds = Number("MAILCLUSTER_MODEL_SEEDS") ?? (TestSeed.IsSingle ? 1 : 100);
+        int seeds = Number("MAILCLUSTER_MODEL_SEEDS") ?? (TestSeed.IsSingle ? 1 : SeedCount.Of(100));
         IEnumerable<int> played = Enumerable.Range(TestSeed.Get(), seeds).Union(TestSeed.IsSingle ? [] : s_rareSeeds);
         foreach (int[] batch in played.Chunk(SeedsPerNode))
         {

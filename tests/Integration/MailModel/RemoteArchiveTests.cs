@@ -7,6 +7,7 @@ namespace MailCluster.Integration.MailModel;
 public sealed class RemoteArchiveTests
 {
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_refused_copy_is_held_and_the_bounce_for_another_recipient_does_not_name_it()
     {
         await using ModelNode node = new();

@@ -116,6 +116,7 @@ public sealed class OAuthImportTests(ImportNode node) : IClassFixture<ImportNode
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void A_move_from_gmail_follows_labels_and_loses_no_message_that_is_archived_during_a_pass()
     {
         using ScriptedImap old = Gmail();

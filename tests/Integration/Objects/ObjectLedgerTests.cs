@@ -7,6 +7,7 @@ namespace MailCluster.Integration.Objects;
 /// <summary>Invariants I1 and I2 hold in a cluster whose S3 server and one of whose nodes are killed.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "objects")]
+[Trait("Tier", "drill")]
 public sealed class ObjectLedgerTests(ITestOutputHelper output)
 {
     private const int Users = 8;

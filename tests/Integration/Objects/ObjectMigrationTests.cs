@@ -10,6 +10,7 @@ namespace MailCluster.Integration.Objects;
 /// <summary>Moves the mail that the real program of 0.8.0 has stored to an S3 server and back, under load.</summary>
 [Collection(nameof(Serial))]
 [Trait("Group", "upgrades")]
+[Trait("Tier", "drill")]
 public sealed class ObjectMigrationTests
 {
     /// <summary>The load goes to the users before this one.</summary>

@@ -88,5 +88,6 @@ public abstract class SharingClientScenarios(SharingHost host)
 public sealed class SharingClientTests(SharingNode host) : SharingClientScenarios(host), IClassFixture<SharingNode>;
 
 [Collection(nameof(Serial))]
+[Trait("Tier", "drill")]
 public sealed class SharingClientClusterTests(SharingCluster host)
     : SharingClientScenarios(host), IClassFixture<SharingCluster>;

@@ -9,6 +9,7 @@ namespace MailCluster.Integration.Sieve;
 /// <summary>The actions of scripts happen exactly once while nodes are killed (invariant I2).</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "sieve")]
+[Trait("Tier", "drill")]
 public sealed partial class SieveLedgerTests(ITestOutputHelper output)
 {
     private const int Users = 8;

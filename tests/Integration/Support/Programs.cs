@@ -1,3 +1,4 @@
+using System.Reflection;
 using MailCluster.Storage.Upgrades;
 
 namespace MailCluster.Integration.Support;
@@ -9,10 +10,13 @@ internal static class Programs
 
     public static string MailCluster { get; } =
         Environment.GetEnvironmentVariable("MAILCLUSTER_PROGRAM")
-            ?? Path.Combine(Root, "src/Frontend/bin/Release/net10.0/mailcluster");
+            ?? Path.Combine(Root, $"src/Frontend/bin/{Configuration}/net10.0/mailcluster");
 
     /// <summary>The previous release, which build-old.sh builds from the history of the repository.</summary>
     public static string Previous { get; } = Path.Combine(Root, $"artifacts/{Release.Previous.Name}/mailcluster");
+
+    private static string Configuration =>
+        typeof(Programs).Assembly.GetCustomAttribute<AssemblyConfigurationAttribute>()!.Configuration;
 
     private static string FindRoot()
     {

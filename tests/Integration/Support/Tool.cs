@@ -13,10 +13,7 @@ internal static class Tool
     /// <summary>A program that runs for longer is taken to hang. testssl.sh needs minutes on a busy machine.</summary>
     public static readonly TimeSpan Longest = TimeSpan.FromMinutes(6);
 
-    /// <summary>
-    /// If a program is missing, fails the test for root, who can install it as test.sh does, and skips it for other
-    /// users.
-    /// </summary>
+    /// <summary>Skips the test if a program is missing. As root, test.sh counts that as a failure.</summary>
     public static void Require(params string[] programs)
     {
         foreach (string program in programs)
@@ -24,7 +21,6 @@ internal static class Tool
             bool found = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':').Append("/usr/sbin")
                 .Append("/sbin")
                 .Any(folder => File.Exists(Path.Combine(folder, program)));
-            Assert.True(found || !Environment.IsPrivilegedProcess, $"{program} is not installed; ./test.sh does that");
             Assert.SkipUnless(found, $"{program} is not installed");
         }
     }

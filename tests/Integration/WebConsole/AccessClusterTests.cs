@@ -8,6 +8,7 @@ namespace MailCluster.Integration.WebConsole;
 /// <summary>A code used or a token revoked on one node is refused on the other.</summary>
 [Trait("Group", "console")]
 [Collection(nameof(Serial))]
+[Trait("Tier", "drill")]
 public sealed class AccessClusterTests
 {
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;

@@ -21,6 +21,7 @@ public sealed class ConsoleDayTests
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task On_three_nodes_the_day_goes_on_after_a_kill_and_a_drain_and_an_outage_changes_nothing()
     {
         await using ConsoleSite site = new(nodes: 3);

@@ -91,6 +91,7 @@ public sealed partial class ConsoleImportTests(ConsoleSite site) : IClassFixture
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task The_largest_import_works_and_nobody_else_can_confirm_its_preview()
     {
         ConsoleTenant tenant = await site.AddTenantAsync();
@@ -110,6 +111,7 @@ public sealed partial class ConsoleImportTests(ConsoleSite site) : IClassFixture
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task A_running_import_reports_its_percentage_only_to_whoever_started_it()
     {
         const string Progress = $"{Page}?progress=1";

@@ -9,6 +9,7 @@ namespace MailCluster.Integration.WebConsole;
 public sealed class PageLookTests(ConsoleSite site) : IClassFixture<ConsoleSite>
 {
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task Every_page_passes_axe_and_fits_the_screen_wide_narrow_and_dark()
     {
         ConsoleTenant tenant = await site.AddTenantAsync("Example Ltd", "example.test");

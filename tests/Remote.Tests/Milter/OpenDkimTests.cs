@@ -13,6 +13,7 @@ namespace MailCluster.Remote.Tests.Milter;
 /// <summary>
 /// Tests against a third-party milter built on libmilter. opendkim signs with a test key and makes no DNS queries.
 /// </summary>
+[Trait("Tier", "full")]
 public sealed class OpenDkimTests : IDisposable
 {
     private const string Program = "/usr/sbin/opendkim";

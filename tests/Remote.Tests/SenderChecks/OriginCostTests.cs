@@ -19,6 +19,7 @@ public sealed class OriginCostTests(ITestOutputHelper output)
     [Theory]
     [InlineData(4 * 1024)]
     [InlineData(4 * 1024 * 1024)]
+    [Trait("Tier", "full")]
     public void A_check_takes_the_same_memory_whatever_the_size(int size)
     {
         using var services = new ServiceCollection().AddMetrics().BuildServiceProvider();

@@ -46,6 +46,7 @@ public sealed class SignatureTests
 
     /// <summary>The signature must verify on the bytes actually sent, whatever form the message has.</summary>
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Messages_of_all_shapes_verify_as_they_come_off_the_wire()
     {
         var run = new SigningRun();

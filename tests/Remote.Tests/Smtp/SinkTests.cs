@@ -9,6 +9,7 @@ using Xunit;
 namespace MailCluster.Remote.Tests.Smtp;
 
 /// <summary>Tests delivery to a third-party server, Postfix's smtp-sink.</summary>
+[Trait("Tier", "full")]
 public sealed class SinkTests
 {
     [Theory]

@@ -185,6 +185,7 @@ public sealed class TlsTests : IDisposable
     [InlineData(null)]
     [InlineData("")]
     [InlineData("421 4.7.0 bye\r\n")]
+    [Trait("Tier", "full")]
     public async Task A_host_that_gives_up_at_STARTTLS_gets_opportunistic_mail_only(string? answer)
     {
         await using var host = new ScriptedHost(async peer =>

@@ -8,6 +8,7 @@ namespace MailCluster.Shared.Tests.Mailboxes;
 public sealed class FolderViewTests
 {
     [Fact]
+    [Trait("Tier", "full")]
     public void A_view_reflects_all_changes_and_reports_each_once()
     {
         var seed = TestSeed.Get();

@@ -6,6 +6,7 @@ using Xunit;
 namespace MailCluster.Shared.Tests.Sieve;
 
 /// <summary>Compares the interpreter with Dovecot's sieve-test, which prints actions without taking them.</summary>
+[Trait("Tier", "full")]
 public sealed partial class SieveOracleTests : IDisposable
 {
     private const string Program = "/usr/bin/sieve-test";

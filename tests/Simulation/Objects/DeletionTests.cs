@@ -31,7 +31,8 @@ public sealed class DeletionTests : IDisposable
     [Fact]
     public Task Backup_guarantees_hold_under_random_faults() => WithoutContext(() =>
     {
-        var (first, seeds) = (TestSeed.Get(), TestSeed.IsSingle ? 1 : Number("MAILCLUSTER_SEEDS") ?? 500);
+        var first = TestSeed.Get();
+        var seeds = TestSeed.IsSingle ? 1 : Number("MAILCLUSTER_SEEDS") ?? SeedCount.Of(500);
         var (deleted, restores) = (0, 0);
         foreach (var seed in Enumerable.Range(first, seeds))
         {
@@ -51,6 +52,7 @@ public sealed class DeletionTests : IDisposable
     [InlineData(DroppedRule.AClaimRestartsTheWait, "mail is lost")]
     [InlineData(DroppedRule.OnlyTheOwnerDeletes, "mail is lost")]
     [InlineData(DroppedRule.OrphansAreReleased, "objects are left")]
+    [Trait("Tier", "full")]
     public Task Removing_any_deletion_rule_breaks_a_guarantee(DroppedRule rule, string expected) =>
         WithoutContext(() => Assert.Contains(
         expected,

@@ -16,7 +16,8 @@ public sealed class RestoreTests : IDisposable
     [Fact]
     public void Restores_and_lagging_standbys_repeat_no_id()
     {
-        var (first, seeds) = (TestSeed.Get(), TestSeed.IsSingle ? 1 : Number("MAILCLUSTER_SEEDS") ?? 200);
+        var first = TestSeed.Get();
+        var seeds = TestSeed.IsSingle ? 1 : Number("MAILCLUSTER_SEEDS") ?? SeedCount.Of(200);
         var (restores, losses) = (0, 0);
         foreach (var seed in Enumerable.Range(first, seeds))
         {
@@ -36,6 +37,7 @@ public sealed class RestoreTests : IDisposable
     [InlineData("SELECT 1, $2 WHERE", "SELECT 1, $2 WHERE false AND", "UID given twice")]
     [InlineData("SELECT 1, $2 WHERE", "SELECT 1, $2 WHERE true OR", "a node stopped without a loss")]
     [InlineData("current_setting('synchronous_standby_names')", "'peers are not watched'", "UID given twice")]
+    [Trait("Tier", "full")]
     public void A_planted_bug_is_found(string text, string replacement, string expected) => Assert.Contains(
         $"I4: {expected}",
         Enumerable.Range(1, FoundWithin).Select(seed =>

@@ -1,6 +1,5 @@
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Limits;
-using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Limits.Cluster;
