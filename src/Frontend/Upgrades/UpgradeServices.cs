@@ -16,7 +16,7 @@ internal static class UpgradeServices
         services.AddSingleton(options.Upgrade);
         services.AddSingleton(provider => new UpgradeStore(provider.GetRequiredService<ISqlEngine>(), isSqlite));
         services.AddSingleton(CreateGate);
-        services.AddJobs<UpgradeOperations>(static upgrade => [upgrade.CreateJob()]);
+        services.AddSingleton<UpgradeFinisher>().AddJobs<UpgradeFinisher>(static finisher => [finisher.CreateJob()]);
     }
 
     private static UpgradeGate CreateGate(IServiceProvider provider)

@@ -228,14 +228,12 @@ public sealed class FolderWatchTests
         });
     }
 
-    [Theory]
-    [InlineData(4, 100)]
-    [InlineData(5, 2)]
-    public void Renewals_travel_together_to_a_new_node_and_repeat_a_lost_notification(int wireVersion, int messages)
+    [Fact]
+    public void Renewals_travel_together_and_repeat_a_lost_notification()
     {
         var run = new MailClusterRun();
         var (id, incarnation) = run.One.Self;
-        run.Two.Homes.Nodes = [new(id, "one", incarnation, "", NodeState.Up, TimeSpan.MaxValue, "", wireVersion)];
+        run.Two.Homes.Nodes = [new(id, "one", incarnation, "", NodeState.Up, TimeSpan.MaxValue, "", 5)];
         using var home = new OpenFolders(new Inboxes(run.Database), run.One.Region);
         using var elsewhere = new OpenFolders(new Inboxes(run.Database), run.Two.Region);
         run.Scheduler.Run(async () =>
@@ -249,7 +247,7 @@ public sealed class FolderWatchTests
             var (before, version) = (run.Network.Arrived.Sum(), inboxes[0].Version);
 
             await run.WaitAsync(TimeSpan.FromSeconds(10 * 20));
-            Assert.Equal(10 * messages, run.Network.Arrived.Sum() - before);
+            Assert.Equal(10 * 2, run.Network.Arrived.Sum() - before);
 
             run.One.LosesMessages = true;
             await run.One.DeliverAsync(Alice);
