@@ -93,7 +93,7 @@ elif [ ${#suites[@]} -eq 0 ]; then
   suites=("${quick_projects[@]}" quick)
   MAILCLUSTER_TIER=quick
 elif [ "${suites[*]}" = tls ]; then
-  refuse "This group has only a drill. Run: ./test.sh --drills tls"
+  MAILCLUSTER_TIER=drill # this group has nothing else
 fi
 [ -n "$build" ] || [ "${suites[*]}" != Analyzers ] || refuse "The analyzers run in the build. Leave out --no-build."
 if contains fuzz "${suites[@]}"; then suites=("${suites[@]/#Shared.Fuzz/fuzz}"); fi # the same targets
@@ -178,7 +178,8 @@ packages_job=$!
 wait "$installing" || { wait; failed=1; echo "The programs that the tests need were not installed."; finish; }
 [ -z "$coverage" ] || tests/coverage.sh prepare || { wait; failed=1; finish; }
 
-echo "== tests, after $SECONDS s"
+echo "== tests of the $MAILCLUSTER_TIER tier, after $SECONDS s"
+[ -z "${FILTER:-}" ] || echo "   The filter searches only this tier. See --full, --only and --drills."
 sync -f . # otherwise the build's output is written to the disk while the first tests wait for it
 tests/watch-stalls.sh $$ TestResults/disk-probe >TestResults/stalls.log 2>&1 &
 

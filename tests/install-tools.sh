@@ -29,10 +29,10 @@ needs() {
   case $1 in
     Lint) echo flake8:flake8 mypy:mypy shellcheck:shellcheck ;;
     Shared.Tests) echo sieve-test:dovecot-sieve ;;
-    Actors.Tests) echo "${postgres[@]}" pgbouncer:pgbouncer ;;
+    Actors.Tests) echo "${basics[@]}" pgbouncer:pgbouncer ;;
     Remote.Tests) echo /usr/sbin/opendkim:opendkim openssl:openssl smtp-sink:postfix ;;
     Calendars.Tests) echo "$dateutil" ;;
-    Frontend.Tests) echo promtool:prometheus xmllint:libxml2-utils "${gssapi[@]}" "${postgres[@]}" ;;
+    Frontend.Tests) echo promtool:prometheus xmllint:libxml2-utils "${gssapi[@]}" "${basics[@]}" ;;
     Deployment) echo promtool:prometheus haproxy:haproxy openssl:openssl ;;
     quick | operations)
       echo "${basics[@]}" "${clients[@]}" promtool:prometheus

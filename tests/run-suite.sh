@@ -142,7 +142,8 @@ run_groups() {
   for group in ${groups//+/ }; do arguments+=(-trait "Group=$group"); done
   [[ $groups == *crashes* ]] || arguments+=(-trait- Group=crashes) # quick classes may have slow crash tests
   # A checkout without history cannot build the previous release; build-old.sh has reported that.
-  [ -x artifacts/0.8.0/mailcluster ] || arguments+=(-class- '*.RollingUpgradeTests' -class- '*.ObjectMigrationTests')
+  compgen -G 'artifacts/[0-9]*/mailcluster' >/dev/null ||
+    arguments+=(-class- '*.RollingUpgradeTests' -class- '*.ObjectMigrationTests')
   # The longest tests of the slow groups take over three minutes on two fast cores.
   [ "$groups" = quick ] || export MAILCLUSTER_TEST_LIMIT=${MAILCLUSTER_TEST_LIMIT:-900}
   run_xunit Integration "${arguments[@]}"

@@ -59,6 +59,18 @@ public sealed class HarnessTests
         Assert.Equal(expected.Split(' '), ran.Order(StringComparer.Ordinal));
     }
 
+    [Fact]
+    public void Drills_are_only_in_the_suites_that_test_sh_runs_for_drills()
+    {
+        string[] projects = ["Integration", "Simulation", "Harness", "Tidy.Tests"];
+        Offences.None(
+            from file in Repository.CodeUnder("tests/")
+            let text = Repository.Read(file)
+            where text.Contains("\"drill\"", StringComparison.Ordinal) && !projects.Contains(file.Split('/')[1])
+                && !text.Contains("\"Group\", \"objects\"", StringComparison.Ordinal)
+            select file);
+    }
+
     /// <summary>Each call opens the file anew, so it competes as another process would.</summary>
     [Fact]
     public async Task The_machine_lock_has_one_holder_and_goes_to_the_one_that_waits()

@@ -8,6 +8,7 @@ namespace MailCluster.Frontend.Tests.Edge;
 
 /// <summary>Checks that handling a command allocates nothing, from reading it to flushing its reply.</summary>
 [Collection(nameof(Alone))]
+[Trait("Tier", "full")] // A debug build allocates the state of each async method.
 public sealed class SteadyStateTests(RunningNode node) : IClassFixture<RunningNode>
 {
     private const int Commands = 10_000;
