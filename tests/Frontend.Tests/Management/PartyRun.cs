@@ -134,7 +134,10 @@ internal sealed class PartyRun(SignOnNode node, string d, PartyClient host, Part
         Expect(_oracle.SetLimit(by.Who, place, what, value, route is "PUT" or "form"), isDone, "success");
         if (by == host && route is "PATCH" or "command" && value is { } granted)
         {
-            Expect(granted, Limit((await by.GetAsync($"quotas/{path}"))[what]!["value"]), "the host's value");
+            // A domain's value is a default, which leaves the tenant's longer retention time in force.
+            var isDefault = place == "domain" && what == "retention";
+            var expected = isDefault ? Math.Max(granted, _oracle.InForce(place, what)) : granted;
+            Expect(expected, Limit((await by.GetAsync($"quotas/{path}"))[what]!["value"]), "the host's value");
         }
     }
 
