@@ -200,6 +200,7 @@ public sealed class QuotaTests
     [InlineData(2)]
     [InlineData(3)]
     [Trait("Requirement", "STANXPOP3-E0005")]
+    [Trait("Tier", "full")]
     public void Retention_removes_exactly_the_expired_messages(int seed)
     {
         var random = new Random(seed);

@@ -167,6 +167,7 @@ public sealed class OrderingTests
     [InlineData(false, 1)]
     [InlineData(false, 2)]
     [InlineData(true, 2)]
+    [Trait("Tier", "full")]
     public async Task Another_node_finishes_the_order_of_one_that_died_during_a_step(bool isPostgres, int stepsDone)
     {
         await using var rig = await AcmeRig.StartAsync(isPostgres);

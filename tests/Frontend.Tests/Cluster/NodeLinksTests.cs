@@ -10,6 +10,7 @@ namespace MailCluster.Frontend.Tests.Cluster;
 
 /// <summary>Tests links over real TCP, with all nodes in the test process.</summary>
 [Collection(nameof(Alone))]
+[Trait("Tier", "full")]
 public sealed class NodeLinksTests
 {
     /// <summary>

@@ -49,6 +49,7 @@ public sealed class TenantBookTests(DavNode node) : IClassFixture<DavNode>
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_book_is_read_only_and_disappears_when_it_is_turned_off()
     {
         using var ann = await AddTenantAsync("off.test");

@@ -6,6 +6,7 @@ namespace MailCluster.Frontend.Tests.Edge;
 public sealed class LargeCommandTests(RunningNode node) : IClassFixture<RunningNode>
 {
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Copy_store_move_expunge_and_delete_of_4096_messages_report_all_of_them()
     {
         var client = await new ImapEdgeTests(node).LogInAsync("large");

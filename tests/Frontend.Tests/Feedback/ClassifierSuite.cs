@@ -46,6 +46,7 @@ public abstract class ClassifierSuite(FeedbackNode node) : LearningUsers(node), 
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_users_verdict_on_a_proved_sender_counts_at_once_and_outlasts_its_lesson()
     {
         var (shop, news) = ($"shop@{_far}", $"news@{Node.AddSendingDomain()}");
@@ -77,6 +78,7 @@ public abstract class ClassifierSuite(FeedbackNode node) : LearningUsers(node), 
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Mail_is_not_filed_for_users_who_would_not_see_it_or_for_role_addresses()
     {
         var (sender, forwarder, redirector) = ($"x@{_far}", $"bob@{_tenants[0]}", $"bob@{_tenants[1]}");
@@ -119,6 +121,7 @@ public abstract class ClassifierSuite(FeedbackNode node) : LearningUsers(node), 
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Many_rescues_are_shown_and_raise_the_tenants_threshold()
     {
         for (var number = 0; number < 12; number++)

@@ -250,6 +250,7 @@ public abstract class JunkLearningSuite(FeedbackNode node) : LearningUsers(node)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_digest_is_in_the_users_language()
     {
         var domain = await Node.AddTenantAsync();

@@ -38,6 +38,7 @@ public abstract class WebhookSuite(FeedbackNode node)
     private const string Allowed = "127.0.0.2";
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_tenant_gets_its_own_events_signed_and_the_host_gets_all()
     {
         var (domain, other) = (await node.AddTenantAsync(), await node.AddTenantAsync());
@@ -80,6 +81,7 @@ public abstract class WebhookSuite(FeedbackNode node)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_failed_event_is_repeated_with_its_id_and_both_secrets_and_410_turns_the_webhook_off()
     {
         var domain = await node.AddTenantAsync();
@@ -213,6 +215,7 @@ public abstract class WebhookSuite(FeedbackNode node)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Events_have_both_names_of_a_rename_and_every_user_that_an_import_adds()
     {
         var (domain, file) = (await node.AddTenantAsync(), node.NewPath() + ".csv");
@@ -239,6 +242,7 @@ public abstract class WebhookSuite(FeedbackNode node)
     [InlineData(500)]
     [InlineData(503)]
     [InlineData(0)]
+    [Trait("Tier", "full")]
     public async Task Events_that_fail_or_get_no_answer_do_not_keep_a_later_one_waiting(int status)
     {
         var domain = await node.AddTenantAsync();

@@ -217,6 +217,7 @@ public sealed class ClusterChangeTests(TwoClusters clusters)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_domain_that_is_in_use_here_keeps_its_aliases_without_a_record_of_the_move()
     {
         var d = await Old.AddTenantAsync();

@@ -232,6 +232,7 @@ public abstract partial class SendingSuite
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task New_states_are_pushed_also_after_a_delivery_or_a_script_from_another_protocol()
     {
         await node.OkAsync($"quota set ann@{_d} --storage 2M");

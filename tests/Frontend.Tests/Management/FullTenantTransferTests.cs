@@ -297,6 +297,7 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task An_untrusted_export_cannot_activate_a_script_by_naming_an_existing_tenant()
     {
         var (d, path) = ((await FullTenant.AddAsync(sqlite)).Name, sqlite.NewPath());
@@ -345,6 +346,7 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_restore_names_the_secrets_that_another_store_has_encrypted()
     {
         var d = (await FullTenant.AddAsync(sqlite)).Name;
@@ -362,6 +364,7 @@ public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode p
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_restore_into_another_store_follows_a_rename_and_gives_a_namesake_nothing()
     {
         const string Mark = "UPDATE account SET external_id = $2 WHERE folded = 'bob' "

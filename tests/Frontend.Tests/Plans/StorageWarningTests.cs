@@ -12,6 +12,7 @@ public sealed class StorageWarningTests(SqliteNode node) : IClassFixture<SqliteN
     [InlineData("tenant-admin", 0, 1)]
     [InlineData("tenant-admin", 1, 0)]
     [InlineData("help-desk", 0, 0)]
+    [Trait("Tier", "full")]
     public async Task An_administrator_without_a_mailbox_is_warned_of_a_full_tenant_at_the_recovery_address(
         string role, long forbidsRecovery, int warnings)
     {

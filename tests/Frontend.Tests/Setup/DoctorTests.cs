@@ -142,6 +142,7 @@ public sealed class DoctorTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_running_node_is_recognized_and_so_is_a_listener_that_was_added_since_its_start()
     {
         await using var node = await StartNodeAsync();
@@ -327,6 +328,7 @@ public sealed class DoctorTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_damaged_store_is_an_error_and_a_missing_one_is_not_created()
     {
         var bytes = await File.ReadAllBytesAsync(DatabaseFile, Cancelled);
@@ -378,6 +380,7 @@ public sealed class DoctorTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task It_warns_if_postgresql_allows_fewer_connections_than_the_pools_can_open()
     {
         Assert.SkipWhen(PostgresServer.Missing is not null, PostgresServer.Missing ?? "");

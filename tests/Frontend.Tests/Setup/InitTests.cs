@@ -24,6 +24,7 @@ public sealed class InitTests : IDisposable
     public void Dispose() => _host.Dispose();
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_configuration_has_the_standard_ports_outbound_delivery_and_sender_checks()
     {
         var data = Path.Combine(_host.Root, "a \"quoted\" \\ dätä");
@@ -54,6 +55,7 @@ public sealed class InitTests : IDisposable
         StringComparison.Ordinal);
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task An_acme_url_turns_on_acme_and_the_listener_on_port_80()
     {
         var run = await _host.InitAsync("--acme", "https://ca.test/directory", "--acme-email", "ann@example.org");

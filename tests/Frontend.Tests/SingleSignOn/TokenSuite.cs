@@ -189,6 +189,7 @@ public abstract class TokenSuite(SignOnNode node) : IAsyncLifetime
     [InlineData(32, 31)]
     [InlineData(33, 32)]
     [InlineData(33, 33)]
+    [Trait("Tier", "full")]
     public async Task A_key_whose_coordinates_are_written_as_integers_is_accepted(int xBytes, int yBytes)
     {
         static byte[] AsInteger(byte[]? coordinate) =>

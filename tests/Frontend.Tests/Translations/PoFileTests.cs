@@ -107,6 +107,7 @@ public sealed class PoFileTests : IDisposable
     public void A_malformed_plural_rule_is_refused(string header) => Assert.Null(PluralRule.Parse(header));
 
     [Fact]
+    [Trait("Tier", "full")]
     public void A_file_that_is_cut_or_lacks_any_character_throws_nothing() => Assert.All(
         Enumerable.Range(0, Polish.Length).SelectMany(static at => (string[])[Polish[..at], Polish.Remove(at, 1)]),
         static text =>
@@ -125,6 +126,7 @@ public sealed class PoFileTests : IDisposable
         Assert.Null(PluralRule.Parse($"nplurals=2; plural={string.Concat(Enumerable.Repeat(piece, 50_000))}1;"));
 
     [Fact]
+    [Trait("Tier", "full")]
     public void A_randomly_damaged_file_yields_only_visible_single_lines_that_keep_their_values()
     {
         const string Whole = Polish + "\nmsgid \"1,234.5\"\nmsgstr \"1 234,5\"\n"

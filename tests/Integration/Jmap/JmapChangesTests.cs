@@ -6,6 +6,7 @@ namespace MailCluster.Integration.Jmap;
 
 /// <summary>MAILCLUSTER_JMAP_SEEDS sets the number of seeds.</summary>
 [Trait("Group", "quick")]
+[Trait("Tier", "full")]
 public sealed class JmapChangesTests(ITestOutputHelper output)
 {
     [Theory]
