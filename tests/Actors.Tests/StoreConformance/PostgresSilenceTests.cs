@@ -1,5 +1,6 @@
 using System.Globalization;
 using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Postgres.Cluster;
@@ -32,7 +33,7 @@ public sealed class PostgresSilenceTests
             database, options.LeaseDuration, TimeProvider.System, NullLoggerFactory.Instance);
 
         var joined = await AskAsync(options.LeaseDuration * 0.4, deadline => store.JoinAsync(
-            new("a", "a:7000", "1", 4), options.LeaseDuration, deadline));
+            new("a", "a:7000", "1", WireFrames.Version), options.LeaseDuration, deadline));
         var renewed = await AskAsync(options.LeaseDuration / 5, deadline => store.RenewAsync(
             joined.Peer!.Value, options.LeaseDuration, deadline));
 

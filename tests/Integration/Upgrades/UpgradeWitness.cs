@@ -38,6 +38,8 @@ internal sealed class UpgradeWitness(int user) : IDisposable
             Assert.Equal((call, status), (call, player.Play(call)[0]));
         }
 
+        // The script has locked and unlocked Firm, after which no mail would expire for 14 days.
+        runSql("DELETE FROM tenant_lock WHERE lifted IS NOT NULL");
         runSql(File.ReadAllText(Path.Combine(Path.GetDirectoryName(CallPlayer.Script)!, "full-tenant.sql")));
         old.Admin("passwords", "seal");
     }
