@@ -13,6 +13,7 @@ public sealed class MigrationRuleTests
         $@"(ADD COLUMN \w+ (smallint|integer|bigint|boolean|text|bytea)(\[\])?( COLLATE ""C"")?"
         + $@"(( NOT NULL)? DEFAULT {Constant})?|DROP (COLUMN|CONSTRAINT) \w+"
         + $@"|ALTER COLUMN \w+ (DROP NOT NULL|DROP DEFAULT|SET DEFAULT {Constant})"
+        + "|REPLICA IDENTITY FULL"
         + @"|ADD CONSTRAINT \w+ (CHECK|FOREIGN KEY) ((?!, (ADD|ALTER) ).)* NOT VALID)";
 
     [Fact]

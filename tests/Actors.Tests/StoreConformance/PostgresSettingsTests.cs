@@ -43,6 +43,14 @@ public sealed class PostgresSettingsTests : IDisposable
     public void Dispose() => _engine.Dispose();
 
     [Fact]
+    public async Task Every_table_has_a_replica_identity() => Assert.Empty(await _engine.QueryAsync("""
+        SELECT relname FROM pg_class c
+        WHERE relkind IN ('r', 'p') AND relnamespace = current_schema::regnamespace AND relreplident <> 'f'
+            AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indimmediate
+                AND (indisreplident OR (indisprimary AND relreplident = 'd')))
+        """));
+
+    [Fact]
     public async Task A_directory_as_the_host_is_reached_by_its_Unix_socket()
     {
         var connection = new NpgsqlConnectionStringBuilder(await _engine.ConnectionAsync())
