@@ -17,6 +17,7 @@ internal sealed class StorageMetrics : IDisposable
 
     private readonly Meter _meter;
     private Postgres.DatabaseProbe? _probe;
+    private Postgres.Availability? _availability;
 
     public StorageMetrics(IMeterFactory factory)
     {
@@ -69,7 +70,14 @@ internal sealed class StorageMetrics : IDisposable
     public void ObserveLane(Func<long> octets) => _meter.CreateObservableGauge(
         "mailcluster.store.lane.octets", octets, "By", "Bytes waiting in the commit queue.");
 
-    public void ObserveDatabase(Postgres.DatabaseProbe probe) => _probe = probe;
+    public void ObserveDatabase(Postgres.DatabaseProbe probe, Postgres.Availability availability)
+    {
+        _probe = probe;
+        _availability = availability;
+    }
+
+    private bool IsUnwritable() => _probe is { HasRenewalFailed: true }
+        || _availability is { Fault: not null, IsRolledBack: false, IsNodeLost: false };
 
     /// <summary>With SQLite, these are always 0.</summary>
     private void CreateDatabaseInstruments()
@@ -86,6 +94,15 @@ internal sealed class StorageMetrics : IDisposable
         _ = _meter.CreateObservableCounter(
             "mailcluster.store.connections.refused", () => _probe?.Login.Refusals ?? 0, "{connection}",
             "New connections that PostgreSQL refused.");
+        _ = _meter.CreateObservableGauge(
+            "mailcluster.store.commits_lost", () => _availability is { IsRolledBack: true } ? 1 : 0, null,
+            "1 if PostgreSQL has lost commits. The node writes nothing until the restore is accepted.");
+        _ = _meter.CreateObservableGauge(
+            "mailcluster.store.unwritable", () => IsUnwritable() ? 1 : 0, null,
+            "1 while this node cannot write to PostgreSQL for another reason than lost commits.");
+        _ = _meter.CreateObservableCounter(
+            "mailcluster.store.primary_changes", () => _probe?.Primary.Generation ?? 0, "{change}",
+            "Times that this node replaced all connections, after a failover, switchover or restart of PostgreSQL.");
     }
 
     public void ObserveWal(Func<long> octets) => _meter.CreateObservableGauge(

@@ -18,19 +18,21 @@ public sealed partial class PostgresProxy : IDisposable
 
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly CancellationTokenSource _disposal = new();
-    private readonly int _targetPort;
     private ConcurrentQueue<RoundTrip>? _recording;
     private int _connections;
 
     public PostgresProxy(int targetPort)
     {
-        _targetPort = targetPort;
+        TargetPort = targetPort;
         _listener.Start();
         Port = ((IPEndPoint)_listener.LocalEndpoint).Port;
         _ = Task.Run(AcceptAsync);
     }
 
     public int Port { get; }
+
+    /// <summary>The server that gets new connections. Open connections stay with theirs.</summary>
+    public int TargetPort { get; set; }
 
     /// <summary>The time added to every round trip. It does not limit the bandwidth.</summary>
     public TimeSpan Delay { get; set; }
@@ -116,7 +118,7 @@ public sealed partial class PostgresProxy : IDisposable
                 return;
             }
 
-            await server.ConnectAsync(IPAddress.Loopback, _targetPort, _disposal.Token);
+            await server.ConnectAsync(IPAddress.Loopback, TargetPort, _disposal.Token);
             await server.GetStream().WriteAsync(startup, _disposal.Token);
             await new Link(this, client.GetStream(), server.GetStream()).RunAsync().WaitAsync(_disposal.Token);
         }

@@ -193,9 +193,9 @@ public sealed class PostgresServer : IDisposable
     /// Creates a streaming standby of this server. If it is synchronous, every later commit here waits until it is on
     /// the standby's disk too, and blocks while the standby is unavailable.
     /// </summary>
-    public PostgresServer NewStandby(bool isSynchronous)
+    public PostgresServer NewStandby(bool isSynchronous, int port = 0)
     {
-        var standby = new PostgresServer(Directory.CreateTempSubdirectory("mailcluster-pg-"));
+        var standby = new PostgresServer(Directory.CreateTempSubdirectory("mailcluster-pg-")) { Port = port };
         try
         {
             standby.Copy(this);
@@ -234,6 +234,26 @@ public sealed class PostgresServer : IDisposable
         var (program, arguments) = AsServer(
             "pg_restore", "--no-owner", "--exit-on-error", "--dbname", OwnerAt(database), dump);
         _ = ServerProcess.Run(program, arguments);
+    }
+
+    /// <summary>Makes this primary read-only, and promotes the standby when it has all commits.</summary>
+    public async Task SwitchOverAsync(PostgresServer standby)
+    {
+        Configure("default_transaction_read_only = on");
+        Reload();
+        const string IsReplicated = """
+            SELECT current_setting('default_transaction_read_only') = 'on' AND flush_lsn >= pg_current_wal_lsn()
+                AND NOT EXISTS (SELECT FROM pg_stat_activity WHERE backend_xid IS NOT NULL)
+            FROM pg_stat_replication
+            """;
+        using var limit = new CancellationTokenSource(s_timeout);
+        using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+        while (await ExecuteAsync(IsReplicated) is not true)
+        {
+            await pace.WaitForNextTickAsync(limit.Token);
+        }
+
+        standby.Promote();
     }
 
     /// <summary>Promotes this standby, which then accepts writes on a new timeline.</summary>

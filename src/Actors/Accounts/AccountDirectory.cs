@@ -187,6 +187,7 @@ public sealed class AccountDirectory : IDisposable
     {
         try
         {
+            using var bookkeeping = new Bookkeeping();
             _ = await _store.CompleteKeysAsync(account, keys, cancellationToken);
         }
         catch (StoreUnavailableException)

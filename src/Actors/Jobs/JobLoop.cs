@@ -76,6 +76,7 @@ internal sealed class JobLoop(Job job, IJobStore? store, Func<bool> isTrial, Tim
     /// <returns>The shortest time until the next batch, and the time if the job is not woken.</returns>
     private async Task<(TimeSpan Pause, TimeSpan Wait)> TryStepAsync(CancellationToken stop)
     {
+        using var bookkeeping = new Bookkeeping();
         try
         {
             return IsPaused || !await ClaimAsync(stop) ? (Second, CheckInterval) : await StepAsync(stop);

@@ -52,6 +52,7 @@ internal sealed class LanguageOperations(
             _ = await lookup.User(caller, Permission.ChangeMailbox, caller.Name, cancel)
                 .RunAsync(async user =>
                 {
+                    using var bookkeeping = new Bookkeeping();
                     await store.SetOfBrowserAsync(user, tag, cancel);
                     quotas.Forget(user.Id.Mailbox);
                     return null;

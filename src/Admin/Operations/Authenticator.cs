@@ -110,6 +110,7 @@ internal sealed class Authenticator(
     {
         try
         {
+            using var bookkeeping = new Bookkeeping();
             return keys.Iterations > row.Keys.Iterations && await administrators.RaiseAsync(row, keys, stop)
                 ? row with { Keys = keys } : row;
         }

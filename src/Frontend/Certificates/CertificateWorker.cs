@@ -113,6 +113,7 @@ internal sealed class CertificateWorker(
 
     private async Task WorkAndWakeAsync(CertificateRow row, CancellationToken cancellationToken)
     {
+        using var bookkeeping = new Bookkeeping();
         try
         {
             await WorkAsync(row, cancellationToken);

@@ -206,6 +206,7 @@ internal sealed class PushSender(
                     to, TypeState.ToChange(part), part.Any(static one => one.Type == "EmailDelivery"), device.IsSlow);
                 if (answer.Status is StatusCodes.Status404NotFound or StatusCodes.Status410Gone)
                 {
+                    using var bookkeeping = new Bookkeeping();
                     await subscriptions.Store.RemoveAsync(to.Row);
                     user.IsStale = true;
                 }

@@ -78,6 +78,7 @@ internal sealed class Subscriptions(
                 || (one.Login.Password is { } stamp
                     && (account.NeedsAppPassword || !stamp.IsSamePassword(StampOf(account)))))
             {
+                using var bookkeeping = new Bookkeeping();
                 await Store.RemoveAsync(one.Row);
                 subscriptions.Remove(one);
             }

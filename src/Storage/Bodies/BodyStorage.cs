@@ -133,6 +133,7 @@ internal sealed class BodyStorage : IDisposable
                 await Bucket.Ownership.RenewAsync(Bucket.Options.ReadOnly, cancellationToken).ConfigureAwait(false),
                 hasBacklog: Bucket.State.Problem is not null
                     && await Unmoved.CountAsync(cancellationToken).ConfigureAwait(false) > 0);
+            _metrics.Unclaimed = Bucket is { Options.ReadOnly: false, Ownership.IsCopy: true } ? 1 : 0;
         }
         catch (ObjectStoreException failure)
         {

@@ -80,6 +80,7 @@ internal sealed class BucketOwnership(
 
         if (problem is null && !isReadOnly)
         {
+            using var bookkeeping = new Bookkeeping();
             await WriteAsync(own, 1, cancellationToken).ConfigureAwait(false);
         }
 

@@ -63,7 +63,7 @@ internal sealed class RunningDownloads(BodyRows rows, TimeSpan keptFor, TimeProv
             session => session.NumbersAsync(Marked, reads.Keys.ToArray()), cancellationToken)
             .ConfigureAwait(false) is [_, ..] marked)
         {
-            _ = await rows.Engine.WriteAsync(
+            _ = await rows.Engine.WriteBookkeepingAsync(
                 async session =>
                 {
                     await AccountEraser.MarkUnreferencedAsync(session, marked.Select(body => (body, reads[body])))
@@ -80,7 +80,7 @@ internal sealed class RunningDownloads(BodyRows rows, TimeSpan keptFor, TimeProv
         Note(body, LargeFrom);
         return await rows.Engine.ReadAsync(
             session => session.NumbersAsync(Marked, new[] { body }), cancellationToken).ConfigureAwait(false) is []
-            || await rows.Engine.WriteAsync(session => RenewAsync(session, body), cancellationToken)
+            || await rows.Engine.WriteBookkeepingAsync(session => RenewAsync(session, body), cancellationToken)
                 .ConfigureAwait(false);
     }
 

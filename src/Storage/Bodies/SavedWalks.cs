@@ -15,13 +15,13 @@ internal sealed class SavedWalks(ISqlEngine engine, TimeProvider time)
             cancellationToken);
 
     public Task SaveAsync(string command, string options, string progress, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             session => session.RunAsync(
                 "INSERT INTO body_walk (command, options, progress, saved) VALUES ($1, $2, $3, $4) "
                 + "ON CONFLICT (command) DO UPDATE SET options = $2, progress = $3, saved = $4",
                 command, options, progress, time.GetUtcNow().ToUnixTimeMilliseconds()),
             cancellationToken);
 
-    public Task RemoveAsync(string command, CancellationToken cancellationToken) => engine.WriteAsync(
+    public Task RemoveAsync(string command, CancellationToken cancellationToken) => engine.WriteBookkeepingAsync(
         session => session.RunAsync("DELETE FROM body_walk WHERE command = $1", command), cancellationToken);
 }

@@ -37,7 +37,8 @@ internal sealed class StagedSealer(
             var whole = new byte[body.Octets];
             await read(0, whole).ConfigureAwait(false);
             var descriptor = SealedBody.SealWhole(body.Id, whole, writer.Keys);
-            _ = await engine.WriteAsync(session => StageAsync(session, body, descriptor, ""), CancellationToken.None)
+            _ = await engine.WriteBookkeepingAsync(
+                session => StageAsync(session, body, descriptor, ""), CancellationToken.None)
                 .ConfigureAwait(false);
             return true;
         }
@@ -90,7 +91,7 @@ internal sealed class StagedSealer(
         }
         catch (ObjectStoreException)
         {
-            _ = await engine.WriteAsync(
+            _ = await engine.WriteBookkeepingAsync(
                 session => session.RunAsync("DELETE FROM staged WHERE body = $1", body.Id), CancellationToken.None)
                 .ConfigureAwait(false);
         }

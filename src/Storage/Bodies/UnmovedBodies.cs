@@ -22,7 +22,7 @@ internal sealed class UnmovedBodies(ISqlEngine engine, TimeProvider time)
 
     public async Task AddAsync(long body)
     {
-        _ = await engine.WriteAsync(
+        _ = await engine.WriteBookkeepingAsync(
             session => session.RunAsync(
                 "INSERT INTO unmoved_body (body, since, due) VALUES ($1, $2, $2) ON CONFLICT DO NOTHING", body, Now),
             CancellationToken.None).ConfigureAwait(false);
@@ -30,7 +30,7 @@ internal sealed class UnmovedBodies(ISqlEngine engine, TimeProvider time)
     }
 
     /// <summary>Returns the next bodies that are due, and sets the time of their retry.</summary>
-    public Task<ImmutableArray<long>> TakeDueAsync(CancellationToken cancellationToken) => engine.WriteAsync(
+    public Task<ImmutableArray<long>> TakeDueAsync(CancellationToken cancellationToken) => engine.WriteBookkeepingAsync(
         session => session.NumbersAsync(
             "UPDATE unmoved_body SET due = $2 WHERE due <= $1 AND body IN "
             + "(SELECT body FROM unmoved_body WHERE due <= $1 ORDER BY due LIMIT $3) RETURNING body",
@@ -38,11 +38,12 @@ internal sealed class UnmovedBodies(ISqlEngine engine, TimeProvider time)
         cancellationToken);
 
     /// <param name="exists">If false, the entry stays for as long as the body may still be committed.</param>
-    public Task RemoveAsync(long body, bool exists, CancellationToken cancellationToken) => engine.WriteAsync(
-        session => session.RunAsync(
-            "DELETE FROM unmoved_body WHERE body = $1 AND since < $2",
-            body, exists ? long.MaxValue : Now - (long)CommitWithin.TotalMilliseconds),
-        cancellationToken);
+    public Task RemoveAsync(long body, bool exists, CancellationToken cancellationToken) =>
+        engine.WriteBookkeepingAsync(
+            session => session.RunAsync(
+                "DELETE FROM unmoved_body WHERE body = $1 AND since < $2",
+                body, exists ? long.MaxValue : Now - (long)CommitWithin.TotalMilliseconds),
+            cancellationToken);
 
     /// <summary>Counts the committed bodies in the queue, up to 100,000.</summary>
     public async ValueTask<long> CountAsync(CancellationToken cancellationToken) => await engine.ReadAsync(

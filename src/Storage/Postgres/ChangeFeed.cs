@@ -15,6 +15,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
     private const string QuestionsChannel = "mailcluster_questions";
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SearchAfter = TimeSpan.FromSeconds(2);
     private static readonly TimeProvider s_time = TimeProvider.System;
 
     private DatabaseSource _source;
@@ -26,6 +27,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _listening = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _loop = Task.CompletedTask;
+    private NpgsqlConnection? _connection;
     private bool _hasListened;
     private long _beatStarted;
 
@@ -110,18 +112,12 @@ internal sealed class ChangeFeed : IAsyncDisposable
         {
             try
             {
-                await using var connection = await ConnectAsync().ConfigureAwait(false);
-
-                connection.Notification += (_, notification) =>
-                    OnNotification(notification.Channel, notification.Payload);
-                _ = await Sql.RunAsync(
-                    connection, $"LISTEN {DirectoryChannel}; LISTEN {QuotaChannel}; LISTEN {QuestionsChannel}",
-                    _stop.Token).ConfigureAwait(false);
-                await _beat(connection, _stop.Token).ConfigureAwait(false);
+                _connection = await ConnectAsync(mayAdopt: true).ConfigureAwait(false);
+                await BeatAsync(_connection).ConfigureAwait(false);
                 pause = PauseMin;
                 Listening();
                 wasListening = true;
-                await ListenAsync(connection).ConfigureAwait(false);
+                await ListenAsync().ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
             {
@@ -143,33 +139,107 @@ internal sealed class ChangeFeed : IAsyncDisposable
                 await PauseAsync(pause).ConfigureAwait(false);
                 pause = TimeSpan.FromTicks(Math.Min(pause.Ticks * 2, _options.ProbeInterval.Ticks));
             }
+            finally
+            {
+                await CloseAsync(_connection).ConfigureAwait(false);
+            }
         }
     }
 
-    private async Task<NpgsqlConnection> ConnectAsync()
+    private static ValueTask CloseAsync(NpgsqlConnection? connection) =>
+        connection?.DisposeAsync() ?? ValueTask.CompletedTask;
+
+    /// <summary>Returns a connection that listens.</summary>
+    /// <param name="mayAdopt">If true, a read connection is taken over when a new one is refused.</param>
+    private async Task<NpgsqlConnection> ConnectAsync(bool mayAdopt)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         timeout.CancelAfter(_options.Silence * 2);
-        return await Volatile.Read(ref _source).OpenAsync(timeout.Token).ConfigureAwait(false);
+        var source = Volatile.Read(ref _source);
+        var opening = mayAdopt ? source.OpenAsync(timeout.Token) : source.OpenNewAsync(timeout.Token);
+        var connection = await opening.ConfigureAwait(false);
+        try
+        {
+            connection.Notification += (_, notification) => OnNotification(notification.Channel, notification.Payload);
+            _ = await Sql.RunAsync(
+                connection, $"LISTEN {DirectoryChannel}; LISTEN {QuotaChannel}; LISTEN {QuestionsChannel}",
+                _stop.Token).ConfigureAwait(false);
+            return connection;
+        }
+        catch
+        {
+            await connection.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
     }
 
-    private async Task ListenAsync(NpgsqlConnection connection)
+    private async Task ListenAsync()
     {
+        var opened = ConnectionAges.Now;
+        var tried = opened;
         while (true)
         {
-            // If a notification arrives just as a wait expires, Npgsql's timer can still fire, and ends the next read.
-            // That is harmless for another wait, but would break a query and its connection.
-            var since = s_time.GetTimestamp();
-            if (await connection.WaitAsync(Heartbeat, _stop.Token).ConfigureAwait(false)
-                && s_time.GetElapsedTime(since) > Heartbeat * 0.95)
+            await ListenOnceAsync(_connection!).ConfigureAwait(false);
+            if (_source.Ages.IsTooOld(opened) && _source.Ages.LastExpiry > tried)
             {
-                _ = await connection.WaitAsync(Heartbeat, _stop.Token).ConfigureAwait(false);
+                tried = ConnectionAges.Now;
+                if (await TryRenewAsync().ConfigureAwait(false))
+                {
+                    opened = tried;
+                }
             }
-
-            _beatStarted = s_time.GetTimestamp();
-            await _beat(connection, _stop.Token).ConfigureAwait(false);
-            _availability.Works(this);
         }
+    }
+
+    /// <summary>
+    /// Replaces the connection. Both listen for a moment, so no notification is missed and the caches stay valid.
+    /// </summary>
+    private async Task<bool> TryRenewAsync()
+    {
+        var connecting = ConnectAsync(mayAdopt: false);
+        await ((Task)connecting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (connecting.IsCompletedSuccessfully)
+        {
+            await using var old = _connection!;
+            _connection = await connecting.ConfigureAwait(false);
+            await ListenOnceAsync(old).ConfigureAwait(false);
+        }
+
+        return connecting.IsCompletedSuccessfully;
+    }
+
+    private async Task ListenOnceAsync(NpgsqlConnection connection)
+    {
+        // If a notification arrives just as a wait expires, Npgsql's timer can still fire, and ends the next read.
+        // That is harmless for another wait, but would break a query and its connection.
+        var since = s_time.GetTimestamp();
+        if (await connection.WaitAsync(Heartbeat, _stop.Token).ConfigureAwait(false)
+            && s_time.GetElapsedTime(since) > Heartbeat * 0.95)
+        {
+            _ = await connection.WaitAsync(Heartbeat, _stop.Token).ConfigureAwait(false);
+        }
+
+        await BeatAsync(connection).ConfigureAwait(false);
+        _availability.Works(this);
+    }
+
+    /// <summary>
+    /// Runs the health check. While it is late, the server is either slow or gone, and only a new primary tells which.
+    /// </summary>
+    private async Task BeatAsync(NpgsqlConnection connection)
+    {
+        _beatStarted = s_time.GetTimestamp();
+        var beat = _beat(connection, _stop.Token);
+        while (!beat.IsCompleted)
+        {
+            await beat.WaitAsync(SearchAfter, s_time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!beat.IsCompleted)
+            {
+                _ = _source.SearchAsync();
+            }
+        }
+
+        await beat.ConfigureAwait(false);
     }
 
     /// <summary>True if the query has used up its time. A much earlier timeout is that of the wait before it.</summary>

@@ -65,6 +65,9 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
     private NodePeer _node;
     private CommitStatements? _statements;
     private NpgsqlConnection? _connection;
+    private int _generation;
+    private long _opened;
+    private bool _isUnreplicated;
     private long _token;
     private long _looked;
     private long _position;
@@ -88,6 +91,11 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
     /// <summary>Opens the connection if necessary. Returns null on success, otherwise the error.</summary>
     public async Task<string?> OpenAsync()
     {
+        if (_generation != _source.Generation)
+        {
+            await CloseAsync().ConfigureAwait(false);
+        }
+
         if (_connection is not null || Rollback is not null)
         {
             return Rollback;
@@ -128,12 +136,31 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
         }
     }
 
-    public async Task<CommitAttempt> CommitAsync(long now)
+    /// <summary>Replaces the connection if it is too old. If that fails, the next commit tries again.</summary>
+    public async Task RenewAsync()
     {
+        if (_connection is not null && _source.Ages.IsTooOld(_opened))
+        {
+            await CloseAsync().ConfigureAwait(false);
+            _ = await OpenAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <param name="isProbe">True for an empty commit. It keeps the token, because its loss must stop no node.</param>
+    public async Task<CommitAttempt> CommitAsync(long now, bool isProbe)
+    {
+        var token = isProbe ? _token : _token + 1;
         try
         {
-            await _statements!.ExecuteAsync(_token + 1, _looked, now).ConfigureAwait(false);
-            _token++;
+            await _statements!.ExecuteAsync(token, _looked, now).ConfigureAwait(false);
+            if (_isUnreplicated)
+            {
+                // The lookup commits too, and so waits for the standby again.
+                await CloseAsync().ConfigureAwait(false);
+                return new CommitAttempt.Unknown("The wait for the synchronous standby was cancelled.");
+            }
+
+            _token = token;
             Volatile.Write(ref _position, _token);
             return new CommitAttempt.Committed();
         }
@@ -201,7 +228,7 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
                 _ = await row.NextResultAsync().ConfigureAwait(false);
             }
 
-            if (!Knows(token))
+            if (_isUnreplicated || !Knows(token))
             {
                 await connection.DisposeAsync().ConfigureAwait(false);
                 return null;
@@ -296,6 +323,8 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
     private void Use(NpgsqlConnection connection, CommitStatements prepared)
     {
         _connection = connection;
+        _generation = _source.Generation;
+        _opened = ConnectionAges.Now;
         _statements?.Dispose();
         _statements = prepared;
         _statements.WriteAs(_node);
@@ -309,6 +338,8 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
         {
             using var timeout = new CancellationTokenSource(silence * 2);
             connection = await _source.OpenAsync(timeout.Token).ConfigureAwait(false);
+            _isUnreplicated = false;
+            connection.Notice += (_, sent) => _isUnreplicated |= PostgresErrors.IsUnreplicated(sent.Notice);
             await using var settings = new NpgsqlCommand(Settings, connection);
             _ = await settings.ExecuteNonQueryAsync(timeout.Token).ConfigureAwait(false);
             prepared = statements();

@@ -40,6 +40,18 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
     /// </summary>
     public TimeSpan GrowthDelay { get; init; }
 
+    /// <summary>True if an idle connection is due to be replaced by <see cref="RenewAsync"/>.</summary>
+    public bool HasOldConnection
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _idle.Exists(loan => _source.Ages.IsTooOld(loan.Opened));
+            }
+        }
+    }
+
     /// <summary>Switches to another source. Connections of the old one are not lent again.</summary>
     public void Take(DatabaseSource next) => Change(() => _source = next);
 
@@ -214,7 +226,8 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
         }
     }
 
-    private bool IsUsable(Loan loan) => !_isDisposed && loan.Source == _source && loan.Server == _source.Server;
+    private bool IsUsable(Loan loan) =>
+        !_isDisposed && loan.Source == _source && loan.Generation == _source.Generation;
 
     private bool TryGrow()
     {
@@ -360,7 +373,7 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
 
         public DatabaseSource Source { get; } = from;
 
-        public int Server { get; } = from.Server;
+        public int Generation { get; } = from.Generation;
 
         public long Opened { get; } = s_time.GetTimestamp();
 

@@ -10,6 +10,7 @@ internal sealed class DatabaseProbe(PostgresDatabase database, ReadPool pool, Ti
 {
     private const int RoundTrips = 3;
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_promptLogin = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan s_measureInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan s_loginInterval = TimeSpan.FromMinutes(1);
 
@@ -19,6 +20,10 @@ internal sealed class DatabaseProbe(PostgresDatabase database, ReadPool pool, Ti
     private long _renewed = time.GetTimestamp();
 
     public DatabaseLogin Login => database.Login;
+
+    public PrimaryServer Primary => database.Primary;
+
+    public bool HasRenewalFailed => database.HasRenewalFailed;
 
     public TimeSpan RoundTrip { get; private set; }
 
@@ -68,8 +73,13 @@ internal sealed class DatabaseProbe(PostgresDatabase database, ReadPool pool, Ti
     {
         try
         {
+            var started = time.GetTimestamp();
             await pool.Connections.RenewAsync(database.ConnectionLifetime, cancellationToken).ConfigureAwait(false);
             _renewed = time.GetTimestamp();
+            if (time.GetElapsedTime(started) < s_promptLogin)
+            {
+                database.Ages.Expire();
+            }
         }
         catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
         {

@@ -13,8 +13,17 @@ internal sealed class DatabaseSource(
     /// <summary>If a connection has not opened after this time, all servers are probed for a new primary.</summary>
     private static readonly TimeSpan s_hesitation = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The index of the server that was last found writable.</summary>
-    public int Server => search.Current;
+    /// <inheritdoc cref="PrimaryServer.Generation"/>
+    public int Generation => database.Primary.Generation;
+
+    public ConnectionAges Ages => database.Ages;
+
+    /// <summary>Logs in to every server, which lets <see cref="PrimaryServer"/> notice a new primary.</summary>
+    public Task SearchAsync()
+    {
+        database.Primary.NoteSilence();
+        return search.FindAsync();
+    }
 
     /// <summary>Opens a connection. If that is refused, it takes over one of the node's read connections.</summary>
     public async ValueTask<NpgsqlConnection> OpenAsync(CancellationToken cancellationToken)
@@ -43,10 +52,7 @@ internal sealed class DatabaseSource(
     {
         cancellationToken.ThrowIfCancellationRequested();
         var server = search.Current;
-        var opening = database.Login.OpenAsync(servers[server], CancellationToken.None);
-        return opening.IsCompletedSuccessfully
-            ? opening
-            : new(WaitAsync(server, opening.AsTask(), cancellationToken));
+        return new(WaitAsync(server, ConnectAsync(server), cancellationToken));
     }
 
     public async ValueTask DisposeAsync()
@@ -57,13 +63,30 @@ internal sealed class DatabaseSource(
         }
     }
 
+    private async Task<NpgsqlConnection> ConnectAsync(int server)
+    {
+        var attempt = database.Login.OpenAsync(servers[server], CancellationToken.None).AsTask();
+        if (database.AddressOf(server) is { } address
+            && await NetworkReturn.PrecedesAsync(attempt, address, database.Primary).ConfigureAwait(false))
+        {
+            _ = LeaveAsync(attempt);
+            return await database.Login.OpenAsync(servers[server], CancellationToken.None).ConfigureAwait(false);
+        }
+
+        return await attempt.ConfigureAwait(false);
+    }
+
     private async Task<NpgsqlConnection?> AdoptAsync(ConnectionPool spares, CancellationToken cancellationToken)
     {
         NpgsqlConnection? spare = null;
         try
         {
             spare = await spares.GiveUpAsync(cancellationToken).ConfigureAwait(false);
-            await (spare is null ? Task.CompletedTask : session.ApplyAsync(spare)).ConfigureAwait(false);
+            if (spare is not null)
+            {
+                await session.ApplyAsync(spare, database.Primary).ConfigureAwait(false);
+            }
+
             return spare;
         }
         catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))

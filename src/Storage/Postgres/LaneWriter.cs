@@ -89,6 +89,7 @@ internal sealed class LaneWriter(
         while (true)
         {
             await TakeOverAsync().ConfigureAwait(false);
+            await connection.RenewAsync().ConfigureAwait(false);
             var hasWritten = queue.TryTake(
                 lane, dependencies.Options.BatchOctetsMax, dependencies.Options.BatchUnitsMax, _taken, out var claimed);
             if (hasWritten)
@@ -351,8 +352,8 @@ internal sealed class LaneWriter(
         }
 
         var started = dependencies.Time.GetTimestamp();
-        var attempt = await connection.CommitAsync(dependencies.Time.GetUtcNow().ToUnixTimeMilliseconds())
-            .ConfigureAwait(false);
+        var now = dependencies.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var attempt = await connection.CommitAsync(now, isProbe: units.Count == 0).ConfigureAwait(false);
         if (attempt is CommitAttempt.Unknown unknown)
         {
             attempt = await LookUpAsync(units, unknown).ConfigureAwait(false);

@@ -28,6 +28,8 @@ public sealed class PostgresDatabase
     {
         Login = new(connection.Password, log);
         _connection = connection;
+        Primary = new(log);
+        Ages = new(ConnectionLifetime);
         _servers = ServersOf(connection);
         _search = new(_servers, Login, server => Connect(
             _servers[server], SettingsOf("mailcluster/search", static settings =>
@@ -59,10 +61,17 @@ public sealed class PostgresDatabase
 
     internal DatabaseLogin Login { get; }
 
+    internal PrimaryServer Primary { get; }
+
+    internal ConnectionAges Ages { get; }
+
+    /// <summary>True if the last renewal of the lease failed. On an idle node, it is the only write.</summary>
+    internal bool HasRenewalFailed { get; set; }
+
     /// <summary>The pool that gives up a connection when another source cannot open one.</summary>
     internal ConnectionPool? Spares { get; set; }
 
-    /// <summary>The age at which a read connection is replaced.</summary>
+    /// <summary>The age at which a connection is replaced.</summary>
     internal TimeSpan ConnectionLifetime =>
         _connection.ConnectionLifetime > 0 ? TimeSpan.FromSeconds(_connection.ConnectionLifetime) : TimeSpan.MaxValue;
 
@@ -145,7 +154,10 @@ public sealed class PostgresDatabase
         return new([.. _servers.Select(server => Connect(server, settings, held))], _search, held, this);
     }
 
-    private static NpgsqlDataSource Connect(
+    /// <summary>Returns the host and port of the server with this index, or null for a Unix socket.</summary>
+    internal string? AddressOf(int server) => IsSocketDirectory(_servers[server]) ? null : _servers[server];
+
+    private NpgsqlDataSource Connect(
         string server, NpgsqlConnectionStringBuilder settings, SessionSettings session)
     {
         var builder = new NpgsqlDataSourceBuilder(settings.ConnectionString);
@@ -161,8 +173,19 @@ public sealed class PostgresDatabase
         // exclude regclass, "char" and record.
         builder.ConfigureTypeLoading(static types => types.EnableTypeLoading(false));
         return builder.UsePhysicalConnectionInitializer(
-            static _ => throw new NotSupportedException("Connections are opened asynchronously."), session.ApplyAsync)
+            static _ => throw new NotSupportedException("Connections are opened asynchronously."), InitializeAsync)
             .Build();
+
+        Task InitializeAsync(NpgsqlConnection connection)
+        {
+            // Only inspections use the driver's pool, and they change nothing.
+            if (!settings.Pooling)
+            {
+                DriverInternals.PreventCancelRequests(connection);
+            }
+
+            return session.ApplyAsync(connection, Primary);
+        }
     }
 
     private NpgsqlConnectionStringBuilder SettingsOf(

@@ -29,6 +29,9 @@ internal static class PostgresErrors
     public static bool IsOfWriter(PostgresException error) =>
         error.SqlState == RowsDiffer || error.SqlState[..2] is "21" or "22" or "23" or "42" or "54";
 
+    /// <summary>True for the warning that a commit has stopped waiting for its standby. It has no own code.</summary>
+    public static bool IsUnreplicated(PostgresNotice notice) => notice.Routine == "SyncRepWaitForLSN";
+
     public static bool IsOutOfSpace(PostgresException error) => error.SqlState == PostgresErrorCodes.DiskFull;
 
     /// <summary>True if two transactions conflicted, so that a retry should succeed.</summary>

@@ -61,5 +61,5 @@ internal sealed class PostgresJobStore(ISqlEngine engine, Func<NodePeer> self) :
             cancellationToken).ConfigureAwait(false))[0];
 
     private Task<int> WriteAsync(string sql, object[] values, CancellationToken cancellationToken) =>
-        engine.WriteAsync(session => session.RunAsync(sql, values), cancellationToken);
+        engine.WriteBookkeepingAsync(session => session.RunAsync(sql, values), cancellationToken);
 }

@@ -73,6 +73,9 @@ internal static partial class PostgresLog
     [LoggerMessage(3406, LogLevel.Information, "The database accepts new connections again")]
     public static partial void ConnectionsAccepted(ILogger logger);
 
+    [LoggerMessage(3407, LogLevel.Warning, "Replacing all database connections, because {Reason}")]
+    public static partial void PrimaryChanged(ILogger logger, string reason);
+
     [LoggerMessage(3090, LogLevel.Debug,
         "Cluster change notifications are interrupted. Polling still detects changes: {Fault}")]
     public static partial void ClusterFeedBroke(ILogger log, string fault);

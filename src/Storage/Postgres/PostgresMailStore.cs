@@ -36,6 +36,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
     private NodePeer _node;
     private ReadPool? _pool;
     private ChangeFeed _feed = null!;
+    private ChangeTokens _changeTokens = null!;
     private JobRunner? _jobs;
     private PositionKeeper? _keeper;
     private long _retiredPosition;
@@ -145,7 +146,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
     public void Remember(PostgresHistory history) => _keeper = new PositionKeeper(
         history.File,
         new StorePosition(history.Current, history.Node, _node.Id.Value, 0, default),
-        () => _retiredPosition + _writers.Sum(static writer => writer.Position),
+        () => _retiredPosition + DurableTokens(_node).Sum(static token => token.Commits),
         _time);
 
     /// <summary>Commits the complete write batches if the database accepts them, and fails the rest.</summary>
@@ -156,6 +157,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
             await _jobs.DisposeAsync().ConfigureAwait(false);
         }
 
+        _database.Ages.Expired -= WakeWriters;
         _queue.Close();
         foreach (var writer in _writers)
         {
@@ -270,7 +272,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
 
         var pool = new ReadPool(_reads, options, _availability, _metrics);
         (_pool, _database.Spares) = (pool, pool.Connections);
-        _retiredPosition = await pool.ReadAsync(ReadRetiredPositionAsync, fence, cancellationToken)
+        (_retiredPosition, _changeTokens) = await pool.ReadAsync(ReadEarlierTokensAsync, fence, cancellationToken)
             .ConfigureAwait(false);
         var feed = new ChangeFeed(_reads, ApplicationName(fence), _availability, options, WatchedBeat(fence), log);
         _feed = feed;
@@ -279,7 +281,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         var spooled = await pool.ReadAsync(PostgresIds.LeaseAsync, IdBlocks.Spool, cancellationToken)
             .ConfigureAwait(false);
         Mailboxes = new PostgresMailboxStore(pool);
-        var engine = new PostgresSqlEngine(pool, feed, options, _time) { Secrets = Secrets };
+        var engine = new PostgresSqlEngine(pool, feed, _changeTokens, options, _time) { Secrets = Secrets };
         var plain = new PostgresBodyStore(pool, new PostgresIds(IdBlocks.Bodies, bodies, pool));
         var sealedBodies = new SealedBodyStore(
             plain, new(engine, isSqlite: false), Secrets, inline, options.UnreferencedFor, _time, log);
@@ -315,28 +317,50 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
     /// <summary>Adds the check for a rollback, so that it also runs before writes resume after an outage.</summary>
     private Func<NpgsqlConnection, CancellationToken, Task> WatchedBeat(NodePeer node)
     {
-        var watch = new RollbackWatch(
-            _availability,
-            () => _writers.Select((writer, lane) => new CommitToken(node.Id.Value, lane, writer.Position)));
-        return (connection, stop) => watch.CheckAsync(new PostgresQueries(connection, stop));
+        var watch = new RollbackWatch(_availability, () => DurableTokens(node));
+        return async (connection, stop) =>
+        {
+            await watch.CheckAsync(new PostgresQueries(connection, stop)).ConfigureAwait(false);
+            await _database.Primary.CheckAsync(connection, stop).ConfigureAwait(false);
+        };
+    }
+
+    private IEnumerable<CommitToken> DurableTokens(NodePeer node) => _writers
+        .Select((writer, lane) => new CommitToken(node.Id.Value, lane, writer.Position))
+        .Concat(_changeTokens.Durable);
+
+    /// <summary>Lets idle writers replace their old connections.</summary>
+    private void WakeWriters()
+    {
+        for (var lane = 0; lane < _writers.Count; lane++)
+        {
+            _queue.Wake(lane);
+        }
     }
 
     /// <summary>
-    /// Counts the commits of the connections that a higher CommitConnections once used. The check for a restored
+    /// Also counts the commits of the connections that a higher CommitConnections once used. The check for a restored
     /// database adds up all of a node's connections, so the saved position must include them.
     /// </summary>
-    private async ValueTask<long> ReadRetiredPositionAsync(
-        NpgsqlConnection connection, NodePeer node, CancellationToken cancellationToken) =>
-        await Sql.ScalarAsync<long>(
-            connection, "SELECT coalesce(sum(token), 0)::bigint FROM commit_token WHERE node = $1 AND lane >= $2",
-            cancellationToken, node.Id.Value, _options.CommitConnections).ConfigureAwait(false);
+    private async ValueTask<(long Retired, ChangeTokens Changes)> ReadEarlierTokensAsync(
+        NpgsqlConnection connection, NodePeer node, CancellationToken cancellationToken)
+    {
+        var session = new PostgresQueries(connection, cancellationToken);
+        var changes = await ChangeTokens.ReadAsync(session, node.Id.Value).ConfigureAwait(false);
+        var retired = await Sql.ScalarAsync<long>(
+            connection,
+            "SELECT coalesce(sum(token), 0)::bigint FROM commit_token WHERE node = $1 AND lane >= $2 AND lane < $3",
+            cancellationToken, node.Id.Value, _options.CommitConnections, ChangeTokens.FirstLane).ConfigureAwait(false);
+        return (retired, changes);
+    }
 
     private async Task CreateJobsAsync(
         SealedBodyStore bodies, RemovedStore removed, ILogger log, CancellationToken cancellationToken)
     {
         var probe = new DatabaseProbe(_database, _pool!, _time);
         await probe.StartAsync(cancellationToken).ConfigureAwait(false);
-        _metrics.ObserveDatabase(probe);
+        _metrics.ObserveDatabase(probe, _availability);
+        _database.Ages.Expired += WakeWriters;
         Sweeper = new(bodies, removed, _options.Sweeps, _metrics, _time, log);
         Sweeper.Add("text-index", new TextIndexSweeper(Engine, _time).SweepBatchAsync);
         Sweeper.Add("counter-merge", stop => CounterMerge.RunBatchAsync(Engine, stop));

@@ -5,8 +5,8 @@ using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
-internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, PostgresStoreOptions options, TimeProvider time)
-    : ISqlEngine
+internal sealed class PostgresSqlEngine(
+    ReadPool pool, ChangeFeed feed, ChangeTokens tokens, PostgresStoreOptions options, TimeProvider time) : ISqlEngine
 {
     public const string LockDirectory = $"SELECT pg_advisory_xact_lock({DirectoryLocks.WholeDirectory})";
 
@@ -34,6 +34,9 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, Postgres
 
     public required SecretProtector Secrets { get; init; }
 
+    /// <summary>The tokens that the caller's next write raises, or null if it is only bookkeeping.</summary>
+    private ChangeTokens? CallerTokens => Bookkeeping.IsActive && !AuditScope.IsPending ? null : tokens;
+
     public ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken) =>
         Lookups.GroupedSession.Find(this) is { } group ? read(group) : pool.ReadAsync(
             static (connection, call, stop) => call.Read(call.Engine.Session(connection, false, stop)),
@@ -48,7 +51,8 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, Postgres
     public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken)
     {
         write = AuditScope.Join(write, time);
-        return pool.WriteAsync((connection, stop) => write(Session(connection, false, stop)), cancellationToken);
+        return pool.WriteAsync(
+            (connection, stop) => write(Session(connection, false, stop)), cancellationToken, CallerTokens);
     }
 
     public async Task<bool> InsertIfChangedAsync(string sql, object?[] values, params SqlInsert[] inserts)
@@ -63,8 +67,14 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, Postgres
 
         // A lookup is an implicit transaction, and returns after its commit.
         var changed = new SqlLookup<bool>($"{sql} SELECT 1 FROM changed", static _ => true, values);
-        await this.LookUpAsync([changed], CancellationToken.None).ConfigureAwait(false);
-        return changed.Rows.Length > 0;
+        return await pool.LookUpAsync(
+            async (lent, change, stop) =>
+            {
+                var session = Session(lent.Connection, lent.IsTuned, stop);
+                await tokens.CountAsync(raised => session.LookUpAsync(change, raised)).ConfigureAwait(false);
+                return change.Rows.Length > 0;
+            },
+            changed, CancellationToken.None).ConfigureAwait(false);
     }
 
     public async Task<T> ChangeAsync<T>(
@@ -143,7 +153,7 @@ internal sealed class PostgresSqlEngine(ReadPool pool, ChangeFeed feed, Postgres
 
                     return done;
                 },
-                cancellationToken).ConfigureAwait(false);
+                cancellationToken, CallerTokens).ConfigureAwait(false);
         }
         catch (StoreUnavailableException thrown) when (
             !hasBegun && thrown.InnerException is PostgresException error && PostgresErrors.IsPassing(error))

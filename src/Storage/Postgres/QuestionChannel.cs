@@ -12,12 +12,14 @@ internal sealed class QuestionChannel
 {
     private const string Question = "?";
     private const string Answer = "!";
+    private const int RecentMax = 64;
 
     // This also deletes late answers, and those for a node that died while it waited.
     private const string Forget =
         "DELETE FROM node_answer WHERE question = $1 OR written < now() - interval '1 minute'";
 
     private readonly ConcurrentDictionary<string, OpenQuestion> _open = [];
+    private readonly Queue<string> _recent = [];
     private readonly ReadPool _pool;
     private readonly ChangeFeed _feed;
 
@@ -75,13 +77,30 @@ internal sealed class QuestionChannel
     {
         switch (payload.Split(' ', 3))
         {
-            case [Question, var id, var text]:
+            case [Question, var id, var text] when IsNew(id):
                 Asked?.Invoke(id, text);
                 break;
             case [Answer, var id, var node] when _open.TryGetValue(id, out var open):
                 open.Take(node);
                 break;
         }
+    }
+
+    /// <summary>A question arrives twice while the change feed replaces its connection.</summary>
+    private bool IsNew(string id)
+    {
+        if (_recent.Contains(id))
+        {
+            return false;
+        }
+
+        if (_recent.Count == RecentMax)
+        {
+            _ = _recent.Dequeue();
+        }
+
+        _recent.Enqueue(id);
+        return true;
     }
 
     /// <summary>Only the change feed's loop calls <see cref="Take"/>, so the set needs no lock.</summary>

@@ -22,6 +22,7 @@ internal sealed class ReadPool(
     // Searches and exports get half of the connections, and those of one tenant get a quarter.
     private readonly SemaphoreSlim _bulk = new(Math.Max(1, options.ReadConnections / 2));
     private readonly KeyedSlots<TenantId> _bulkOfTenant = new(Math.Max(1, options.ReadConnections / 4));
+    private readonly StandbyWait _standby = new(options.Silence);
     private int _waiting;
 
     public ConnectionPool Connections { get; } =
@@ -57,22 +58,35 @@ internal sealed class ReadPool(
     /// Runs an administrative transaction, which may take long and is not cancelled once started. It is committed when
     /// the task completes. If the task fails, the outcome is unknown.
     /// </summary>
-    public async Task<TResult> WriteAsync<TResult>(
-        Func<NpgsqlConnection, CancellationToken, ValueTask<TResult>> write, CancellationToken cancellationToken)
-    {
-        return await RunAsync(
-            static async (lent, work, stop) =>
+    /// <param name="tokens">Null if nobody needs to notice that a failover has lost the transaction.</param>
+    public Task<TResult> WriteAsync<TResult>(
+        Func<NpgsqlConnection, CancellationToken, ValueTask<TResult>> write, CancellationToken cancellationToken,
+        ChangeTokens? tokens = null) => RunAsync(
+            (lent, work, stop) =>
             {
                 stop.ThrowIfCancellationRequested();
-                await using var transaction =
-                    await lent.Connection.BeginTransactionAsync(CancellationToken.None).ConfigureAwait(false);
-                var result = await work(lent.Connection, CancellationToken.None).ConfigureAwait(false);
-                await transaction.CommitAsync(CancellationToken.None).ConfigureAwait(false);
-                return result;
+                return _standby.WriteAsync(lent.Connection, () => TransactAsync(lent.Connection, work, tokens));
             },
             write,
             isLookup: false,
-            cancellationToken).ConfigureAwait(false);
+            cancellationToken).AsTask();
+
+    private static async ValueTask<TResult> TransactAsync<TResult>(
+        NpgsqlConnection connection, Func<NpgsqlConnection, CancellationToken, ValueTask<TResult>> write,
+        ChangeTokens? tokens)
+    {
+        await using var transaction = await connection.BeginTransactionAsync().ConfigureAwait(false);
+        var result = await write(connection, CancellationToken.None).ConfigureAwait(false);
+        if (tokens is null)
+        {
+            await transaction.CommitAsync().ConfigureAwait(false);
+        }
+        else
+        {
+            await tokens.CommitAsync(connection).ConfigureAwait(false);
+        }
+
+        return result;
     }
 
     private ValueTask<TResult> ReadAsync<TState, TResult>(

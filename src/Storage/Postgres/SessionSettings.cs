@@ -17,8 +17,12 @@ internal sealed class SessionSettings
     private const string Synchronous =
         "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'";
 
-    private const string Writes =
-        "SELECT pg_is_in_recovery(), current_setting('default_transaction_read_only') = 'on'";
+    // The node sends no cancel requests, so the server must notice by itself that a query's client has gone. This does
+    // not interrupt a commit. A server on Windows refuses the setting.
+    private const string CheckClient =
+        "SELECT set_config('client_connection_check_interval', '2s', false) "
+        + "WHERE current_setting('client_connection_check_interval', true) IS NOT NULL "
+        + "AND current_setting('dynamic_shared_memory_type') <> 'windows'";
 
     private static readonly (string Name, string Value)[] s_always =
     [
@@ -33,6 +37,16 @@ internal sealed class SessionSettings
         // Connections may be idle for as long as no mail arrives, but a dead node must not keep its locks.
         ("idle_session_timeout", "0"),
         ("idle_in_transaction_session_timeout", "60s"),
+
+        // The server ends a session 30 s after its last packet. If the node has closed the connection during an outage
+        // of the network, the first probe after the outage ends it.
+        ("tcp_keepalives_idle", "10"),
+        ("tcp_keepalives_interval", "2"),
+        ("tcp_keepalives_count", "10"),
+        ("tcp_user_timeout", "30000"),
+
+        // A warning is the only sign that somebody has cancelled a commit's wait for its standby.
+        ("client_min_messages", "warning"),
 
         // A refused statement is a normal result and must not end the session.
         ("exit_on_error", "off"),
@@ -63,37 +77,30 @@ internal sealed class SessionSettings
         _values = [.. all.Values];
     }
 
-    /// <summary>Applies the settings to a newly opened session.</summary>
+    /// <summary>Applies the settings to a newly opened session, and registers it.</summary>
     /// <exception cref="NoWritesException">The server is not writable.</exception>
-    public async Task ApplyAsync(NpgsqlConnection connection)
+    public async Task ApplyAsync(NpgsqlConnection connection, PrimaryServer primary)
     {
         await using var batch = new NpgsqlBatch(connection)
         {
             Timeout = connection.ConnectionTimeout,
             BatchCommands =
             {
-                new(Writes),
+                new(PrimaryServer.ReadState),
                 new(Apply) { Parameters = { new() { Value = _names }, new() { Value = _values } } },
                 new(Synchronous),
+                new(CheckClient),
             },
         };
         await using var answers = await batch.ExecuteReaderAsync().ConfigureAwait(false);
         _ = await answers.ReadAsync().ConfigureAwait(false);
-        if (answers.GetBoolean(0))
-        {
-            throw new NoWritesException(
-                "it is a standby; set Host to the primary, or list all servers", isPassing: false);
-        }
-
-        if (answers.GetBoolean(1))
-        {
-            throw new NoWritesException(
-                "default_transaction_read_only is on for the server, the database or the user; turn it off",
-                isPassing: false);
-        }
-
+        var server = answers.GetInt64(0);
+        var refusal = answers.GetValue(1) as string;
         while (await answers.NextResultAsync().ConfigureAwait(false))
         {
         }
+
+        primary.RequireWritable(server, refusal);
+        primary.Register(connection, server);
     }
 }

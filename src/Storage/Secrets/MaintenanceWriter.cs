@@ -54,7 +54,9 @@ internal static class MaintenanceWriter
             var session = new PostgresQueries(connection, cancellationToken);
             _ = await session.RunAsync(PostgresSqlEngine.LockDirectory).ConfigureAwait(false);
             var result = await change(session).ConfigureAwait(false);
-            await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
+
+            // No node has this id. The running nodes remember its token like that of a peer.
+            await new ChangeTokens(node: 0).CommitAsync(connection).ConfigureAwait(false);
             return result;
         }
         catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))

@@ -42,7 +42,7 @@ internal sealed class ActivityStore(ISqlEngine engine) : IActivityStore
         + "(SELECT at FROM recent_login WHERE at < $1 ORDER BY at LIMIT 2000) expired)";
 
     public Task WriteAsync(ActivityHour hour, DateTimeOffset oldest, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             async session =>
             {
                 _ = await session.RunAsync("DELETE FROM activity WHERE hour < $1", oldest.ToUnixTimeMilliseconds())
@@ -67,7 +67,7 @@ internal sealed class ActivityStore(ISqlEngine engine) : IActivityStore
 
     public Task AddLoginsAsync(
         IReadOnlyList<RecentLogin> logins, DateTimeOffset oldest, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             async session =>
             {
                 long[] accounts = [.. logins.Select(static login => login.Account.Value)];

@@ -25,6 +25,9 @@ internal sealed class AuditScope : AuditEntry, IDisposable
         s_current.Value = this;
     }
 
+    /// <summary>True if the next change of the calling async flow is audited.</summary>
+    public static bool IsPending => s_current.Value is { _isOver: false };
+
     /// <summary>Starts a scope that writes only the entries which the transaction adds.</summary>
     public static AuditScope Empty(AuditActor actor)
     {

@@ -79,7 +79,7 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
     public Task<bool> TryTakeTurnAsync(
         MailboxId mailbox, string sender, DateTimeOffset since, DateTimeOffset now,
         CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             async session =>
             {
                 _ = await session.RunAsync(

@@ -54,9 +54,10 @@ internal sealed class DailyUsageStore(ISqlEngine engine)
         cancel);
 
     public Task SampleAsync(DateOnly day, long first, long last, CancellationToken cancel) =>
-        engine.WriteAsync(session => session.RunAsync(s_sample, (long)day.DayNumber, first, last, 0L), cancel);
+        engine.WriteBookkeepingAsync(
+            session => session.RunAsync(s_sample, (long)day.DayNumber, first, last, 0L), cancel);
 
-    public Task AddSentAsync(SentCount[] counts) => engine.WriteAsync(
+    public Task AddSentAsync(SentCount[] counts) => engine.WriteBookkeepingAsync(
         session => session.RunEachAsync(s_sample, counts.Select(static object?[] (one) =>
             [(long)one.Day.DayNumber, one.Tenant.Value, one.Tenant.Value, one.Recipients])),
         CancellationToken.None);

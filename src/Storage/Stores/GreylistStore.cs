@@ -32,7 +32,7 @@ internal sealed class GreylistStore(ISqlEngine engine)
     /// <summary>Adds the entries, or extends their life.</summary>
     public Task SaveAsync(
         long[] ids, DateTimeOffset now, DateTimeOffset expires, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             async session =>
             {
                 // A fixed order prevents deadlocks between nodes.
@@ -48,7 +48,7 @@ internal sealed class GreylistStore(ISqlEngine engine)
 
     /// <summary>Deletes one batch of expired entries. Returns true if there may be more.</summary>
     public async Task<bool> TrimAsync(DateTimeOffset now, CancellationToken cancellationToken) =>
-        await engine.WriteAsync(
+        await engine.WriteBookkeepingAsync(
             session => session.RunAsync(Trim, now.ToUnixTimeMilliseconds(), (long)BatchRows), cancellationToken)
             .ConfigureAwait(false) == BatchRows;
 

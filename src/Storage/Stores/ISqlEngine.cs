@@ -26,7 +26,10 @@ internal interface ISqlEngine : ISqlReader
     /// <summary>Raised on every node after a change that may affect quotas or retention.</summary>
     event Action LimitsChanged;
 
-    /// <summary>Runs one transaction, which is durable when the task completes.</summary>
+    /// <summary>
+    /// Runs one transaction, which is durable when the task completes. Its loss in a failover stops all nodes, unless
+    /// it is <see cref="Bookkeeping"/>.
+    /// </summary>
     /// <exception cref="StoreUnavailableException">Nothing was written, or the outcome is unknown.</exception>
     Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken);
 
@@ -61,6 +64,14 @@ internal interface ISqlEngine : ISqlReader
 
 internal static class SqlEngineExtensions
 {
+    /// <summary>Runs one transaction as <see cref="Bookkeeping"/>.</summary>
+    public static async Task<T> WriteBookkeepingAsync<T>(
+        this ISqlEngine engine, Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken)
+    {
+        using var bookkeeping = new Bookkeeping();
+        return await engine.WriteAsync(write, cancellationToken).ConfigureAwait(false);
+    }
+
     /// <summary>Changes the directory and, on success, sends the notice to all nodes.</summary>
     public static Task<DirectoryChange> ChangeAsync(
         this ISqlEngine engine, DirectoryScope scope, ChangeNotice notice,

@@ -38,7 +38,7 @@ internal sealed class MessageCacheStore(ISqlEngine engine) : IMessageCache
     }
 
     public async Task WriteAsync(IReadOnlyList<CachedOctets> texts, CancellationToken cancellationToken) =>
-        _ = await engine.WriteAsync(
+        _ = await engine.WriteBookkeepingAsync(
             async session =>
             {
                 // Rows are written in a fixed order, so nodes that write the same rows cannot deadlock.

@@ -37,19 +37,20 @@ internal sealed class MxStateStore(ISqlEngine engine)
         + " DESC LIMIT $2",
         tenant is { } only ? [before, limit, only.Value] : [before, limit], cancellationToken);
 
-    public Task SetAsync(IEnumerable<MxState> states, CancellationToken cancellationToken) => engine.WriteAsync(
-        async session =>
-        {
-            // One order for all writers prevents deadlocks.
-            foreach (var (domain, name, state, time) in states.OrderBy(static one => one.Domain.Value))
+    public Task SetAsync(IEnumerable<MxState> states, CancellationToken cancellationToken) =>
+        engine.WriteBookkeepingAsync(
+            async session =>
             {
-                await session.RunAsync(Set, domain.Value, name, state, time.ToUnixTimeMilliseconds())
-                    .ConfigureAwait(false);
-            }
+                // One order for all writers prevents deadlocks.
+                foreach (var (domain, name, state, time) in states.OrderBy(static one => one.Domain.Value))
+                {
+                    await session.RunAsync(Set, domain.Value, name, state, time.ToUnixTimeMilliseconds())
+                        .ConfigureAwait(false);
+                }
 
-            return true;
-        },
-        cancellationToken);
+                return true;
+            },
+            cancellationToken);
 
     private ValueTask<ImmutableArray<MxState>> ReadAsync(
         string condition, object[] values, CancellationToken cancellationToken) => engine.ReadAsync(

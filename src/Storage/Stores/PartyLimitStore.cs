@@ -79,7 +79,7 @@ internal sealed class PartyLimitStore(ISqlEngine engine)
         if (known is null)
         {
             // The earlier default is unknown, so the values in force stay as they are.
-            _ = await engine.WriteAsync(RecordAsync, cancellationToken).ConfigureAwait(false);
+            _ = await engine.WriteBookkeepingAsync(RecordAsync, cancellationToken).ConfigureAwait(false);
         }
         else if (known != days)
         {

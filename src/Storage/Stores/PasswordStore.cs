@@ -84,7 +84,7 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
     // The next login notes a use that has failed. The value stays sealed or plain, as it was.
     public Task NoteAppPasswordUseAsync(
         AccountId account, int number, DateTimeOffset now, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             async session =>
                 await session.FindAsync(
                     "SELECT app_passwords FROM account WHERE id = $1 AND app_passwords IS NOT NULL FOR UPDATE NOWAIT",

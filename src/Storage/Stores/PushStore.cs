@@ -68,8 +68,10 @@ internal sealed class PushStore(ISqlEngine engine)
 
     public Task<bool> RemoveAsync(PushRow row) => ChangeAsync(row, $"DELETE FROM push_subscription {One}", []);
 
-    public Task MarkPushedAsync(PushRow row, string states) =>
-        RunAsync($"UPDATE push_subscription SET pushed = $3 {One}", row.Account.Value, row.Id, states);
+    public Task MarkPushedAsync(PushRow row, string states) => engine.WriteBookkeepingAsync(
+        session => session.RunAsync(
+            $"UPDATE push_subscription SET pushed = $3 {One}", row.Account.Value, row.Id, states),
+        CancellationToken.None);
 
     private object?[] ValuesOf(PushRow row) =>
     [

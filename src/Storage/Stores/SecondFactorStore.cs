@@ -80,7 +80,7 @@ internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
     /// </summary>
     public async Task<bool> TryCountAttemptAsync(
         long owner, string id, long attemptsMax, CancellationToken cancellationToken) =>
-        await engine.WriteAsync(
+        await engine.WriteBookkeepingAsync(
             session => session.RunAsync(
                 "UPDATE second_factor SET attempts = attempts + 1 WHERE owner = $1 AND id = $2 AND attempts < $3",
                 owner, id, attemptsMax),

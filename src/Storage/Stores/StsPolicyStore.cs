@@ -21,7 +21,7 @@ internal sealed class StsPolicyStore(ISqlEngine engine) : IStsPolicyStore
             cancellationToken);
 
     public Task SaveAsync(StoredStsPolicy policy, int policiesMax, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             async session =>
             {
                 _ = await session.RunAsync(

@@ -124,7 +124,7 @@ internal sealed class TenantDirectoryStore(ISqlEngine engine, TimeProvider time)
     public Task<SyncClaim?> ClaimAsync(TenantId tenant, bool onlyIfDue, CancellationToken cancellationToken)
     {
         var token = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) | 1;
-        return engine.WriteAsync<SyncClaim?>(
+        return engine.WriteBookkeepingAsync<SyncClaim?>(
             async session => await session.RunAsync(
                 "UPDATE tenant_directory SET claim = $2, claimed_until = $3 WHERE tenant = $1 AND claimed_until <= $4"
                 + (onlyIfDue ? " AND next_sync <= $4" : ""),
@@ -135,14 +135,14 @@ internal sealed class TenantDirectoryStore(ISqlEngine engine, TimeProvider time)
 
     /// <returns>False if the claim has ended.</returns>
     public async Task<bool> RenewAsync(SyncClaim claim, CancellationToken cancellationToken) =>
-        await engine.WriteAsync(
+        await engine.WriteBookkeepingAsync(
             session => session.RunAsync(
                 "UPDATE tenant_directory SET claimed_until = $3 WHERE tenant = $1 AND claim = $2",
                 claim.Directory.Tenant.Value, claim.Token, After(ClaimDuration)),
             cancellationToken).ConfigureAwait(false) > 0;
 
     /// <summary>Ends the claim without a report. The sync stays due.</summary>
-    public Task ReleaseAsync(SyncClaim claim, CancellationToken cancellationToken) => engine.WriteAsync(
+    public Task ReleaseAsync(SyncClaim claim, CancellationToken cancellationToken) => engine.WriteBookkeepingAsync(
         session => session.RunAsync(
             "UPDATE tenant_directory SET claim = 0, claimed_until = 0 WHERE tenant = $1 AND claim = $2",
             claim.Directory.Tenant.Value, claim.Token),
@@ -151,7 +151,7 @@ internal sealed class TenantDirectoryStore(ISqlEngine engine, TimeProvider time)
     /// <summary>Ends the claim, keeps the report and schedules the next sync.</summary>
     public Task FinishAsync(
         SyncClaim claim, string report, string? problem, TimeSpan? interval, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             session => session.RunAsync(
                 Finish, claim.Directory.Tenant.Value, claim.Token, After(interval), report, problem ?? "", Now),
             cancellationToken);

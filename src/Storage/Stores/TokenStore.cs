@@ -99,7 +99,7 @@ internal sealed class TokenStore(ISqlEngine engine)
         cancellationToken);
 
     public Task NoteUseAsync(byte[] digest, DateTimeOffset now, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             session => session.RunAsync(
                 "UPDATE api_token SET last_used = $2 WHERE digest = $1", digest, now.ToUnixTimeMilliseconds()),
             cancellationToken);

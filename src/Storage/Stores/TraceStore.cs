@@ -14,7 +14,7 @@ internal sealed class TraceStore(
         ImmutableArray<TraceBlock> blocks, int month, ImmutableArray<KeyValuePair<long, MailTraffic>> traffic,
         CancellationToken cancellationToken)
     {
-        _ = await engine.WriteAsync(
+        _ = await engine.WriteBookkeepingAsync(
             async session =>
             {
                 foreach (var block in blocks)

@@ -40,7 +40,7 @@ internal sealed class WebSessionStore(ISqlEngine engine, SecretProtector secrets
     /// <param name="idleBefore">Some sessions that were last seen before this time are deleted too.</param>
     public Task AddAsync(
         WebSession added, byte[]? replaced, DateTimeOffset idleBefore, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             async session =>
             {
                 var stamp = (await CredentialWriter.OpenAsync(session).ConfigureAwait(false)).Stamp(added.Stamp);
@@ -57,7 +57,7 @@ internal sealed class WebSessionStore(ISqlEngine engine, SecretProtector secrets
             cancellationToken);
 
     public Task TouchAsync(byte[] hash, DateTimeOffset now, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             session => session.RunAsync(
                 "UPDATE web_session SET seen = $1 WHERE hash = $2", now.ToUnixTimeMilliseconds(), hash),
             cancellationToken);
@@ -76,7 +76,7 @@ internal sealed class WebSessionStore(ISqlEngine engine, SecretProtector secrets
         if (stored is null)
         {
             var proposal = secrets.ProtectText(SecretColumns.ConsoleKey, propose());
-            _ = await engine.WriteAsync(
+            _ = await engine.WriteBookkeepingAsync(
                 session => session.RunAsync(
                     "INSERT INTO console_key (id, secret) VALUES (1, $1) ON CONFLICT (id) DO NOTHING", proposal),
                 cancellationToken).ConfigureAwait(false);

@@ -16,7 +16,7 @@ internal static class EarlierConversions
     {
         if (await engine.ReadAsync(IsMarked.ReadAsync, cancellationToken).ConfigureAwait(false) is null)
         {
-            _ = await engine.WriteAsync(MarkAsync, cancellationToken).ConfigureAwait(false);
+            _ = await engine.WriteBookkeepingAsync(MarkAsync, cancellationToken).ConfigureAwait(false);
         }
     }
 

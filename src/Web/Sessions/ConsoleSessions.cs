@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Security.Claims;
 using System.Security.Cryptography;
 using System.Text;
+using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Languages;
 using MailCluster.Admin.Operations;
@@ -71,6 +72,7 @@ internal sealed class ConsoleSessions(
         if (login is null || login.Stamp != stored!.Stamp || !login.Admits(stored.ProviderSubject)
             || stored.Created < login.VoidBefore)
         {
+            using var bookkeeping = new Bookkeeping();
             await EndAsync(visit, stored);
             return;
         }

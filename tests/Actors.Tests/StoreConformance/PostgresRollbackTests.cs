@@ -1,3 +1,4 @@
+using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage;
 using MailCluster.Storage.History;
@@ -12,6 +13,7 @@ namespace MailCluster.Actors.Tests.StoreConformance;
 public sealed class PostgresRollbackTests : IDisposable
 {
     private const string LoseCommits = "UPDATE commit_token SET token = 0";
+    private const string AnyWrite = "INSERT INTO acme_order VALUES ('test', 1)";
     private const string EndLeases = "UPDATE node SET lease_until = clock_timestamp()";
 
     private readonly PostgresEngine _engine = new();
@@ -40,6 +42,85 @@ public sealed class PostgresRollbackTests : IDisposable
         await AcceptAsync();
         await using var after = await OpenAsync("b");
         Assert.Equal(CommitOutcome.Committed, await after.CommitAsync(after.Body("x")));
+    }
+
+    [Theory]
+    [InlineData("directory")]
+    [InlineData("setting")]
+    [InlineData("index")]
+    public async Task A_lost_change_is_noticed_without_any_mail_and_the_next_change_does_not_hide_it(string kind)
+    {
+        await using var store = await OpenAsync("a");
+        await ChangeAsync();
+
+        await _engine.ExecuteAsync(LoseCommits);
+
+        await Assert.ThrowsAsync<StoreUnavailableException>(ChangeAsync);
+        await PostgresFenceTests.WaitAsync(() => Task.FromResult(store.IsSetBack));
+
+        Task ChangeAsync() => kind switch
+        {
+            "directory" => store.Engine.ChangeAsync(DirectoryScope.Host, WriteRow, _ => default, Token),
+            "setting" => store.Engine.WriteAsync(WriteRow, Token),
+            _ => store.Engine.InsertIfChangedAsync(AnyWrite, []),
+        };
+    }
+
+    [Fact]
+    public async Task A_node_notices_at_its_start_that_a_change_of_its_last_run_is_lost()
+    {
+        for (var run = 0; run < 2; run++)
+        {
+            await using var store = await OpenAsync("a");
+            await store.Engine.WriteAsync(WriteRow, Token);
+        }
+
+        await _engine.ExecuteAsync("UPDATE commit_token SET token = token - 1 WHERE token > 0");
+
+        await AssertRefusedAsync("a", "lost commits");
+    }
+
+    [Fact]
+    public async Task Jobs_bookkeeping_and_transactions_that_change_nothing_raise_no_token()
+    {
+        await using var store = await OpenAsync("a");
+        var written = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var job = new Job("test", JobScope.Cluster, TimeSpan.FromHours(1), async (_, stop) =>
+        {
+            await store.Engine.WriteAsync(WriteRow, stop);
+            written.SetResult();
+            return JobStep.Done;
+        })
+        {
+            FirstDelay = TimeSpan.Zero,
+        };
+
+        await using var jobs = new JobRunner(TimeProvider.System, _engine.Log, store.JobStore).Start([job]);
+        await written.Task;
+        await store.Engine.WriteBookkeepingAsync(WriteRow, Token);
+        await store.Engine.WriteAsync(session => session.RunAsync("DELETE FROM alias"), Token);
+
+        Assert.Empty(await _engine.QueryAsync("SELECT lane FROM commit_token WHERE token > 0"));
+    }
+
+    [Fact]
+    public async Task A_change_does_not_wait_for_the_commit_of_another()
+    {
+        await using var store = await OpenAsync("a");
+        await _engine.ExecuteAsync("""
+            CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(25); RETURN NULL; END';
+            CREATE CONSTRAINT TRIGGER stall AFTER UPDATE ON junk_model INITIALLY DEFERRED
+            FOR EACH ROW EXECUTE FUNCTION stall()
+            """);
+        const string Stalled = "FROM pg_stat_activity WHERE datname = current_database() AND wait_event = 'PgSleep'";
+        var slow = store.Engine.WriteAsync(session => session.RunAsync("UPDATE junk_model SET version = 1"), Token);
+        await PostgresFenceTests.WaitAsync(async () => await _engine.ExecuteAsync($"SELECT 1 {Stalled}") is 1);
+
+        await store.Engine.WriteAsync(WriteRow, Token);
+
+        Assert.Equal(true, await _engine.ExecuteAsync($"SELECT pg_cancel_backend(pid) {Stalled}"));
+        await Assert.ThrowsAsync<StoreUnavailableException>(() => slow);
+        Assert.Equal(["1"], await _engine.QueryAsync("SELECT sum(token) FROM commit_token"));
     }
 
     [Fact]
@@ -97,6 +178,8 @@ public sealed class PostgresRollbackTests : IDisposable
         await using var store = await OpenAsync("a");
         Assert.True(store.Bodies.NextId().Value > 1L << 40);
     }
+
+    private static ValueTask<int> WriteRow(ISqlSession session) => session.RunAsync(AnyWrite);
 
     private async Task CommitAndStopAsync()
     {

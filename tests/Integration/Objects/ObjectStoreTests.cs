@@ -114,6 +114,8 @@ public sealed class ObjectStoreTests : IDisposable
         {
             AssertHas(copy, mail);
             Assert.Contains("restored or moved copy", copy.Log, StringComparison.Ordinal);
+            string metrics = Tool.Run("curl", "-sS", $"{copy.Http}metrics");
+            Assert.Contains("\nmailcluster_objects_unclaimed 1", metrics, StringComparison.Ordinal);
             Assert.Equal(1, AdminCommand.Try(copy, "store", "audit", "--delete-orphans").ExitCode);
             Assert.Contains("add --force", AdminCommand.Try(copy, "store", "claim").Output, StringComparison.Ordinal);
             Assert.True(Bucket.Json(copy, "store", "claim", "--force").GetProperty("writable").GetBoolean());

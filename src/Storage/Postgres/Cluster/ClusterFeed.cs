@@ -69,7 +69,8 @@ internal sealed class ClusterFeed : IAsyncDisposable
     {
         await using var connection = await ConnectAsync().ConfigureAwait(false);
         connection.Notification += (_, _) => _changed();
-        while (true)
+        var opened = ConnectionAges.Now;
+        while (!_source.Ages.IsTooOld(opened))
         {
             // LISTEN is repeated in every round because it also detects a silently dead connection.
             using (var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token))

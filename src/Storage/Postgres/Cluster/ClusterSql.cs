@@ -74,10 +74,15 @@ internal static class ClusterSql
 
     /// <summary>
     /// Terminates a node's sessions, where this role is allowed to. All nodes log in as the same role.
+    /// A session that is working or committing is left alone, and <see cref="LockNode"/> waits for it. Terminating it
+    /// would end its wait for the standby, and show clients a commit that a failover can lose.
     /// </summary>
     public const string EndBackends =
-        "SELECT count(*) FROM (SELECT pg_terminate_backend(pid) FROM pg_stat_activity "
-        + "WHERE application_name = $1 AND datname = current_database() AND pg_has_role(usesysid, 'MEMBER')) ended";
+        """
+        SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity
+        WHERE application_name = $1 AND datname = current_database() AND pg_has_role(usesysid, 'MEMBER')
+            AND wait_event_type IN ('Client', 'Lock')
+        """;
 
     /// <summary>
     /// Takes a node's lock exclusively. The node's commits hold it in shared mode, so this waits for running commits,

@@ -21,6 +21,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     private const int TableConnections = 4;
     private const string ApplicationName = "mailcluster/membership";
 
+    private readonly PostgresDatabase _database;
     private readonly ConnectionPool _leases;
     private readonly ConnectionPool _changes;
     private readonly DatabaseSource[] _sources;
@@ -32,6 +33,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     /// </param>
     public PostgresClusterStore(PostgresDatabase database, TimeSpan lease, TimeProvider time, ILoggerFactory log)
     {
+        _database = database;
         _sources =
         [
             Source(database, "lease", lease * 0.8), Source(database, "table", lease * 0.8),
@@ -40,6 +42,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
         _leases = new(_sources[0], 1);
         _changes = new(_sources[1], TableConnections);
         _feed = new ClusterFeed(_sources[2], lease, time, log.CreateLogger("MailCluster.Cluster"), RaiseChanged);
+        database.Ages.Expired += ReplaceOldConnections;
     }
 
     public event Action? Changed;
@@ -64,6 +67,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
 
     public async Task<RenewAnswer> RenewAsync(NodePeer self, TimeSpan lease, CancellationToken cancellationToken)
     {
+        var hasFailed = true;
         try
         {
             using var loan = await _leases.RentAsync(cancellationToken).ConfigureAwait(false);
@@ -71,11 +75,16 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
             var renewed = await Sql.RunAsync(
                 connection, ClusterSql.Renew, cancellationToken, self.Id.Value, self.Incarnation.Value, lease)
                 .ConfigureAwait(false);
+            hasFailed = false;
             return renewed == 1 ? RenewAnswer.Renewed : RenewAnswer.Lost;
         }
         catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
         {
             throw PostgresErrors.Unavailable(thrown);
+        }
+        finally
+        {
+            _database.HasRenewalFailed = hasFailed;
         }
     }
 
@@ -86,6 +95,11 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
         {
             using var loan = await _changes.RentAsync(cancellationToken).ConfigureAwait(false);
             var connection = loan.Connection;
+            if (known.Generation != loan.Generation)
+            {
+                known = Known.Nothing;
+            }
+
             if (known != Known.Nothing
                 && await ReadUnchangedAsync(connection, known, cancellationToken).ConfigureAwait(false) is { } same)
             {
@@ -96,7 +110,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
                 IsolationLevel.RepeatableRead, cancellationToken).ConfigureAwait(false);
             var table = await ReadAsync(connection, known, cancellationToken).ConfigureAwait(false);
             await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
-            Volatile.Write(ref _known, new Known(table.Version, table.Shards));
+            Volatile.Write(ref _known, new Known(loan.Generation, table.Version, table.Shards));
             return table;
         }
         catch (Exception thrown)
@@ -203,6 +217,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        _database.Ages.Expired -= ReplaceOldConnections;
         await _feed.DisposeAsync().ConfigureAwait(false);
         _leases.Dispose();
         _changes.Dispose();
@@ -300,6 +315,21 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     private static TimeSpan Left(double seconds) => TimeSpan.FromSeconds(Math.Clamp(seconds, -86_400, 86_400));
 
     private void RaiseChanged() => Changed?.Invoke();
+
+    private void ReplaceOldConnections() => _ = ReplaceOldConnectionsAsync();
+
+    private async Task ReplaceOldConnectionsAsync()
+    {
+        foreach (var pool in (ConnectionPool[])[_leases, _changes])
+        {
+            if (pool.HasOldConnection)
+            {
+                // After a failure, the old connection stays until the next attempt.
+                await pool.RenewAsync(_database.ConnectionLifetime, CancellationToken.None)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
 
     private async Task<string> RefusalAsync(string name, CancellationToken cancellationToken)
     {
@@ -412,9 +442,9 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
         None,
     }
 
-    private sealed record Known(long Version, ImmutableArray<ShardRow> Shards)
+    private sealed record Known(int Generation, long Version, ImmutableArray<ShardRow> Shards)
     {
-        public static readonly Known Nothing = new(-1, []);
+        public static readonly Known Nothing = new(-1, -1, []);
     }
 
     private sealed record Place(NodeId Id, Incarnation Incarnation);

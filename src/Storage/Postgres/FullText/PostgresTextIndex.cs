@@ -68,7 +68,8 @@ internal sealed partial class PostgresTextIndex(ISqlEngine engine, ILogger log) 
     {
         (long, byte[])[] rows =
             [.. texts.Select(static text => (text.Body.Value, TermSet.Encode(text.Terms.Select(TermSet.Fold))))];
-        var isWanted = await engine.WriteAsync(session => AddAsync(session, mailbox.Value, rows), cancellationToken)
+        var isWanted = await engine.WriteBookkeepingAsync(
+            session => AddAsync(session, mailbox.Value, rows), cancellationToken)
             .ConfigureAwait(false);
         if (isWanted)
         {
@@ -127,7 +128,7 @@ internal sealed partial class PostgresTextIndex(ISqlEngine engine, ILogger log) 
     /// <summary>Deletes an unreadable segment, so that its messages can be indexed again.</summary>
     private async Task DiscardAsync(Segment segment, CancellationToken stop)
     {
-        var existed = await engine.WriteAsync(
+        var existed = await engine.WriteBookkeepingAsync(
             async session => await IndexLocks.BeginWriteAsync(session, segment.Mailbox, blocksRemoval: true)
                 .ConfigureAwait(false) && await segment.DeleteAsync(session).ConfigureAwait(false) is not null,
             stop).ConfigureAwait(false);

@@ -46,7 +46,7 @@ internal sealed class SegmentWriter(ISqlEngine engine)
 
             long[] slots = [.. rows.Select(static row => row.Terms is [TextTerms.TooMany, ..] ? -row.Body : row.Body)];
             var segment = new Segment(mailbox, 0, slots);
-            if (!await engine.WriteAsync(session => StoreAsync(session, segment, images), cancellationToken)
+            if (!await engine.WriteBookkeepingAsync(session => StoreAsync(session, segment, images), cancellationToken)
                 .ConfigureAwait(false))
             {
                 return;
@@ -71,7 +71,7 @@ internal sealed class SegmentWriter(ISqlEngine engine)
         }
 
         var encoded = Array.ConvertAll(terms, TermSet.Encode);
-        _ = await engine.WriteAsync(
+        _ = await engine.WriteBookkeepingAsync(
             session => ReplaceAsync(session, segment, isReadable ? encoded : null), cancellationToken)
             .ConfigureAwait(false);
         await PackAsync(segment.Mailbox, cancellationToken).ConfigureAwait(false);

@@ -37,7 +37,7 @@ internal sealed class AcmeAccountStore(ISqlEngine engine, AcmeAuthority authorit
     /// differ from the last ones, all certificates are checked again.
     /// </summary>
     public Task OpenAsync(string settings, DateTimeOffset now, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             async session =>
             {
                 _ = await session.RunAsync(
@@ -53,19 +53,20 @@ internal sealed class AcmeAccountStore(ISqlEngine engine, AcmeAuthority authorit
             cancellationToken);
 
     /// <summary>Saves the key unless another node was first, and returns the account.</summary>
-    public Task<AcmeAccount> OfferKeyAsync(byte[] key, CancellationToken cancellationToken) => engine.WriteAsync(
-        async session =>
-        {
-            _ = await session.RunAsync(
-                "INSERT INTO acme_account (directory, private_key) VALUES ($1, $2) ON CONFLICT (directory) "
-                + "DO UPDATE SET private_key = excluded.private_key, url = '' WHERE acme_account.private_key IS NULL",
-                authority.Directory, key).ConfigureAwait(false);
-            return await FindAsync(session, Select).ConfigureAwait(false);
-        },
-        cancellationToken);
+    public Task<AcmeAccount> OfferKeyAsync(byte[] key, CancellationToken cancellationToken) =>
+        engine.WriteBookkeepingAsync(
+            async session =>
+            {
+                _ = await session.RunAsync(
+                    "INSERT INTO acme_account (directory, private_key) VALUES ($1, $2) ON CONFLICT (directory) "
+                    + "DO UPDATE SET private_key = excluded.private_key, url = '' WHERE acme_account.private_key IS NULL",
+                    authority.Directory, key).ConfigureAwait(false);
+                return await FindAsync(session, Select).ConfigureAwait(false);
+            },
+            cancellationToken);
 
     /// <summary>Forgets a closed account, unless another step has replaced its key already.</summary>
-    public Task<int> DiscardAsync(byte[] key, CancellationToken cancellationToken) => engine.WriteAsync(
+    public Task<int> DiscardAsync(byte[] key, CancellationToken cancellationToken) => engine.WriteBookkeepingAsync(
         session => session.RunAsync(
             "UPDATE acme_account SET private_key = NULL, url = '' WHERE directory = $1 AND private_key = $2",
             authority.Directory, key),
@@ -73,7 +74,7 @@ internal sealed class AcmeAccountStore(ISqlEngine engine, AcmeAuthority authorit
 
     /// <param name="url">Empty to register again.</param>
     public Task SaveRegistrationAsync(string url, string contact, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             session => session.RunAsync(
                 "UPDATE acme_account SET url = $2, contact = $3 WHERE directory = $1", authority.Directory, url,
                 contact),
@@ -81,7 +82,7 @@ internal sealed class AcmeAccountStore(ISqlEngine engine, AcmeAuthority authorit
 
     /// <returns>The pause before and after the change.</returns>
     public Task<(AcmePause Old, AcmePause New)> ChangePauseAsync(
-        Func<AcmePause, AcmePause> change, CancellationToken cancellationToken) => engine.WriteAsync(
+        Func<AcmePause, AcmePause> change, CancellationToken cancellationToken) => engine.WriteBookkeepingAsync(
             async session =>
             {
                 var old = (await FindAsync(session, Select + " FOR UPDATE").ConfigureAwait(false)).Pause;
@@ -98,7 +99,7 @@ internal sealed class AcmeAccountStore(ISqlEngine engine, AcmeAuthority authorit
     /// <summary>Counts one order, unless the window is full or the CA must not be contacted.</summary>
     /// <param name="isPaced">If false, the order is counted even if the window is full.</param>
     public Task<bool> TryReserveOrderAsync(DateTimeOffset now, bool isPaced, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             async session =>
             {
                 var account = await FindAsync(session, Select + " FOR UPDATE").ConfigureAwait(false);

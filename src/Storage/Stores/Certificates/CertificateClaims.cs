@@ -39,7 +39,7 @@ internal sealed class CertificateClaims(ISqlEngine engine)
     /// <summary>Claims the row that has been due for the longest time. Returns null if none is due.</summary>
     public Task<CertificateRow?> ClaimAsync(
         CertificateQueue queue, DateTimeOffset now, DateTimeOffset until, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             async session =>
             {
                 if (await session.FindAsync(
@@ -59,7 +59,7 @@ internal sealed class CertificateClaims(ISqlEngine engine)
 
     /// <returns>False if the claim was lost.</returns>
     public Task<bool> ExtendAsync(CertificateRow row, DateTimeOffset until, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             async session => await session.RunAsync(
                 "UPDATE certificate SET due = $4 " + Claimed, row.Id.Domain, row.Id.Subject, row.Claim,
                 until.ToUnixTimeMilliseconds()).ConfigureAwait(false) > 0,
@@ -68,7 +68,7 @@ internal sealed class CertificateClaims(ISqlEngine engine)
     /// <returns>False if the claim was lost.</returns>
     public Task<bool> SaveChallengeAsync(
         CertificateRow row, OpenChallenge challenge, DateTimeOffset expires, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             async session => await HoldsAsync(session, row).ConfigureAwait(false) && await session.RunAsync(
                 SaveChallenge, challenge.Name, challenge.Token, challenge.KeyAuthorization,
                 expires.ToUnixTimeMilliseconds()).ConfigureAwait(false) > 0,
@@ -77,7 +77,7 @@ internal sealed class CertificateClaims(ISqlEngine engine)
     /// <summary>Saves the key of the open order, before a request for it is sent to the CA.</summary>
     /// <returns>False if the claim was lost.</returns>
     public Task<bool> SaveOrderKeyAsync(CertificateRow row, byte[] key, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             async session => await HoldsAsync(session, row).ConfigureAwait(false) && await session.RunAsync(
                 "INSERT INTO certificate_key (domain, subject, order_key) VALUES ($1, $2, $3) "
                 + "ON CONFLICT (domain, subject) DO UPDATE SET order_key = excluded.order_key", row.Id.Domain,
@@ -98,7 +98,7 @@ internal sealed class CertificateClaims(ISqlEngine engine)
     public Task<bool> FinishAsync(
         CertificateRow row, CertificateStep step, DateTimeOffset now, CancellationToken cancellationToken) =>
         step.Obtained is null
-            ? engine.WriteAsync(session => FinishAsync(session, row, step, now), cancellationToken)
+            ? engine.WriteBookkeepingAsync(session => FinishAsync(session, row, step, now), cancellationToken)
             : engine.ChangeAsync(
                 DirectoryScope.Host with { Domains = [row.Id.Domain] }, session => FinishAsync(session, row, step, now),
                 isSaved => isSaved ? new ChangeNotice(row.Id.Subject) : default, cancellationToken);

@@ -44,7 +44,7 @@ internal sealed class ReportCountStore(ISqlEngine engine)
         var rows = counts.Select(static count => (count.Key.Report, count.Key.Facts, Total: count.Value,
             Id: ReportStore.HashOf(count.Key.Report.ToString(), count.Key.Facts)))
             .OrderBy(static row => row.Id).ToList();
-        return engine.WriteAsync(
+        return engine.WriteBookkeepingAsync(
             async session =>
             {
                 foreach (var (report, facts, total, id) in rows)
@@ -86,7 +86,9 @@ internal sealed class ReportCountStore(ISqlEngine engine)
                 "SELECT refused FROM report_refusal WHERE address = $1", DomainName.FoldAddress(address)),
             cancellationToken).ConfigureAwait(false) is not null;
 
-    public Task ForgetRefusalsAsync(DateTimeOffset before, CancellationToken cancellationToken) => engine.WriteAsync(
-        session => session.RunAsync("DELETE FROM report_refusal WHERE refused < $1", before.ToUnixTimeMilliseconds()),
-        cancellationToken);
+    public Task ForgetRefusalsAsync(DateTimeOffset before, CancellationToken cancellationToken) =>
+        engine.WriteBookkeepingAsync(
+            session => session.RunAsync(
+                "DELETE FROM report_refusal WHERE refused < $1", before.ToUnixTimeMilliseconds()),
+            cancellationToken);
 }

@@ -37,7 +37,7 @@ internal sealed class CorrespondentStore(ISqlEngine engine)
 
     public Task AddAsync(
         IEnumerable<(MailboxId User, long Hash)> entries, DateTimeOffset now, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             async session =>
             {
                 var added = entries.Distinct().ToLookup(static one => one.User.Value, static one => one.Hash);

@@ -23,7 +23,7 @@ internal sealed class FilingStore(ISqlEngine engine, TimeProvider time)
 
     /// <summary>All nodes write in the order of the tenants, so that their transactions cannot deadlock.</summary>
     public Task AddAsync(IEnumerable<KeyValuePair<TenantId, Filings>> counts, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.WriteBookkeepingAsync(
             session => session.RunEachAsync(Add, counts.OrderBy(static each => each.Key.Value)
                 .Select(each => new object?[] { each.Key.Value, Week, each.Value.Filed, each.Value.Rescued })),
             cancellationToken);

@@ -21,14 +21,15 @@ internal sealed class MailboxProtocolStore(ISqlEngine engine)
         + $"AND (({SwitchSql.OfAccount} | {SwitchSql.JmapWithImap}) & 512) <> 0";
 
     /// <summary>All nodes write in the same order, so that their transactions cannot deadlock.</summary>
-    public Task AddAsync(IEnumerable<ProtocolUse> uses, CancellationToken cancellationToken) => engine.WriteAsync(
-        session => session.RunEachAsync(
-            "INSERT INTO mailbox_protocol (mailbox, protocol, at) SELECT id, $2, $3 FROM account WHERE id = $1 "
-            + "ON CONFLICT (mailbox, protocol) DO UPDATE SET at = excluded.at",
-            uses.OrderBy(static use => use.Mailbox.Value).ThenBy(static use => use.Protocol, StringComparer.Ordinal)
-                .Select(static use =>
-                    new object?[] { use.Mailbox.Value, use.Protocol, use.At.ToUnixTimeMilliseconds() })),
-        cancellationToken);
+    public Task AddAsync(IEnumerable<ProtocolUse> uses, CancellationToken cancellationToken) =>
+        engine.WriteBookkeepingAsync(
+            session => session.RunEachAsync(
+                "INSERT INTO mailbox_protocol (mailbox, protocol, at) SELECT id, $2, $3 FROM account WHERE id = $1 "
+                + "ON CONFLICT (mailbox, protocol) DO UPDATE SET at = excluded.at",
+                uses.OrderBy(static use => use.Mailbox.Value).ThenBy(static use => use.Protocol, StringComparer.Ordinal)
+                    .Select(static use =>
+                        new object?[] { use.Mailbox.Value, use.Protocol, use.At.ToUnixTimeMilliseconds() })),
+            cancellationToken);
 
     public ValueTask<ImmutableArray<ProtocolUse>> ListAsync(long[] mailboxes, CancellationToken cancellationToken) =>
         engine.ReadByIndexAsync(

@@ -154,7 +154,7 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         SqlColumn Of(string name, Func<IndexedRow, long> value) => new(name, step.Rows.Select(value).ToArray());
     }
 
-    public Task<EmailIndex?> PruneAsync(MailboxId owner, EmailIndex index) => engine.WriteAsync<EmailIndex?>(
+    public Task<EmailIndex?> PruneAsync(MailboxId owner, EmailIndex index) => engine.WriteBookkeepingAsync<EmailIndex?>(
         async session =>
         {
             if (await session.NumberAsync("SELECT version FROM email_index WHERE mailbox = $1 FOR UPDATE", owner.Value)

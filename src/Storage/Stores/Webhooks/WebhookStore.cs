@@ -133,7 +133,7 @@ internal sealed class WebhookStore(ISqlEngine engine, SecretProtector secrets)
     /// <returns>The number of events that were given up or dropped.</returns>
     public Task<int> EndTurnAsync(
         long id, WebhookTurn turn, IEnumerable<QueuedEvent> attempted, DateTimeOffset expired,
-        CancellationToken cancellationToken) => engine.WriteAsync(
+        CancellationToken cancellationToken) => engine.WriteBookkeepingAsync(
         async session =>
         {
             // A slow turn must not undo the pause or the problem that a later one has stored.
