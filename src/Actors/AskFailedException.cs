@@ -10,4 +10,7 @@ public sealed class AskFailedException(AskFailure why, ShardHome? home = null)
     public AskFailure Why { get; } = why;
 
     public ShardHome? Home { get; } = home;
+
+    /// <summary>True if the request did not wait for a takeover, because its sender can count locally.</summary>
+    internal bool HasOwnerFailed { get; init; }
 }

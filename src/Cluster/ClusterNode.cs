@@ -91,8 +91,14 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
     /// node then stays ready and returns temporary failures, because no other node could serve its clients.
     /// </summary>
     public string? Outage => (Mail.IsAway || !HasLease) && !Mail.IsSetBack && !IsLeftBehind
-        ? "no node can reach the database: clients are told to try again later (SMTP 421, POP3 [SYS/TEMP])"
+        ? $"{OutageCause}: clients are told to try again later (SMTP 421, POP3 [SYS/TEMP])"
         : null;
+
+    private IncarnationFile? Record { get; init; }
+
+    private string OutageCause => Database.Primary.IsReadOnly
+        ? "the database has become read-only, and no writable server is found"
+        : "no node can reach the database";
 
     private NodeReadiness Readiness => new(Member.Membership, HasLease, Outage is not null)
     {
@@ -122,6 +128,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
             database, options.Name, options.DataDirectory, loggers, cancellationToken);
         var store = new PostgresClusterStore(
             database, options.LeaseDuration, time, loggers);
+        var record = IncarnationFile.TryOpen(options.DataDirectory, loggers.CreateLogger("MailCluster.Cluster"));
         NodeLinks? links = null;
         ClusterMember? member = null;
         try
@@ -133,7 +140,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
                 new NodeRegistration(
                     options.Name, options.AdvertisedAddress, ProgramVersion.Text, WireFrames.Version),
                 new MembershipOptions { LeaseDuration = options.LeaseDuration }, time,
-                new ClusterMetrics(meters), loggers);
+                new ClusterMetrics(meters), loggers, record);
             options.OnJoining?.Invoke(member);
             var self = await member.JoinAsync(cancellationToken);
             var table = await member.ReadFirstAsync(cancellationToken);
@@ -148,13 +155,17 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
             mail.Remember(history);
             return new ClusterNode(
                 database, store, mail, links, member,
-                new NodeIdentity(table.Cluster, self, options.Name), options, time);
+                new NodeIdentity(table.Cluster, self, options.Name), options, time)
+            {
+                Record = record,
+            };
         }
         catch
         {
             await (member?.DisposeAsync() ?? ValueTask.CompletedTask);
             await (links?.DisposeAsync() ?? ValueTask.CompletedTask);
             await store.DisposeAsync();
+            record?.Dispose();
             throw;
         }
     }
@@ -208,6 +219,7 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
         await Links.DisposeAsync();
         await Mail.DisposeAsync();
         await _store.DisposeAsync();
+        Record?.Dispose();
     }
 
     private bool KnowsOwners() => Links.Region is not null && Member.Owners.Table is { } table && table.Shards.All(

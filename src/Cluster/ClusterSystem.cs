@@ -15,6 +15,9 @@ internal sealed class ClusterSystem : IClusterSystem
 {
     private static readonly TimeSpan s_longestEnd = TimeSpan.FromSeconds(10);
 
+    /// <summary>The region can learn slightly before this class that its node has been removed.</summary>
+    private static readonly TimeSpan s_removalLag = TimeSpan.FromSeconds(2);
+
     private readonly MemberDependencies _dependencies;
     private readonly NodeLease _lease;
     private readonly NodeLinks _links;
@@ -34,6 +37,8 @@ internal sealed class ClusterSystem : IClusterSystem
     private long _reportedMissing;
     private int _memberCount;
     private volatile bool _hasJoined;
+    private volatile bool _isEnding;
+    private volatile bool _hasRegionStopped;
 
     private ClusterSystem(
         MemberDependencies dependencies, NodeLease lease, ShardOwners owners, ClusterIdentity identity, NodeLinks links)
@@ -60,6 +65,9 @@ internal sealed class ClusterSystem : IClusterSystem
     public ImmutableArray<NodePeer> MissingMembers => _membership.Missing;
 
     public bool IsJoinAbandoned => _joinAbandoned.Task.IsCompleted;
+
+    public bool HasRegionFailed => _hasRegionStopped && !_isEnding && _lease.IsGoing
+        && _cluster is { IsTerminated: false, SelfMember.Status: MemberStatus.Up };
 
     public static async Task<ClusterSystem> StartAsync(
         MemberDependencies dependencies, NodeLease lease, ShardOwners owners, ClusterIdentity identity, NodeLinks links)
@@ -91,6 +99,7 @@ internal sealed class ClusterSystem : IClusterSystem
 
         _hasJoined = true;
         _links.Region = _region;
+        _ = WatchRegionAsync();
         _system.Scheduler.Advanced.ScheduleRepeatedly(
             _dependencies.Options.RetryAfter, _dependencies.Options.RetryAfter, WakeAfterRemoval);
     }
@@ -124,6 +133,7 @@ internal sealed class ClusterSystem : IClusterSystem
     /// </param>
     public async Task EndAsync(bool isPlanned)
     {
+        _isEnding = true;
         _links.Region = null;
         _identity.Entities.Relay!.RegionStopped();
         try
@@ -142,6 +152,17 @@ internal sealed class ClusterSystem : IClusterSystem
             ClusterLog.Fault(_dependencies.Log, failure);
             await _system.Terminate().WaitAsync(s_longestEnd, _dependencies.Time)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task WatchRegionAsync()
+    {
+        _ = await _region.WatchAsync().ConfigureAwait(false);
+        await Task.Delay(s_removalLag, _dependencies.Time).ConfigureAwait(false);
+        _hasRegionStopped = true;
+        if (HasRegionFailed)
+        {
+            ClusterLog.RegionStopped(_dependencies.Log);
         }
     }
 

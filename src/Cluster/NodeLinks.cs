@@ -96,6 +96,18 @@ internal sealed class NodeLinks : IClusterTransport, IAsyncDisposable
 
     public bool IsUp(NodePeer peer) => _around.Table.IsUp(peer);
 
+    public async Task<bool> PingAsync(NodePeer peer, TimeSpan timeout)
+    {
+        if (!IsUp(peer) || !_relays.TryGetValue(peer, out var relay))
+        {
+            return false;
+        }
+
+        Task answer = relay.Ask<ActorIdentity>(new Identify(null), timeout);
+        await answer.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return answer.IsCompletedSuccessfully;
+    }
+
     public bool TrySend(NodeEnvelope envelope)
     {
         if (!_relays.TryGetValue(envelope.To, out var relay))

@@ -88,11 +88,12 @@ internal sealed class Clients(World world)
         }
 
         var connection = new Connection(node, node.Process, node.Parts!, source, ++_connections);
+        var fallback = source % 2 == 0 ? OwnerFallback.CountLocally : OwnerFallback.Wait;
         try
         {
             var admission = await connection.Process.CallAsync(
                 () => connection.Parts.Limits.AdmitAsync(
-                    Binding, Sources[source], connection.Number, world.Plan.Limit).AsTask());
+                    Binding, LimitKey.Of(Sources[source]), connection.Number, world.Plan.Limit, fallback).AsTask());
             if (admission is Admission.Admitted or Admission.AdmittedOwing)
             {
                 world.Permits.Admit(source, node, connection.Number, world.MostPermits);

@@ -79,6 +79,12 @@ internal sealed class Faults(World world)
 
         node.Kill();
         await world.WaitAsync(chance.Milliseconds(0, chance.OneIn(2) ? 300 : 6000));
+        if (chance.OneIn(2))
+        {
+            // The node starts on another machine, and has no proof of its predecessor's death.
+            node.Directory = node.Directory.Copy();
+        }
+
         node.Start();
     }
 

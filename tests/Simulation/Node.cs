@@ -32,11 +32,14 @@ internal sealed class Node
         _chance = world.Chance.Split();
         _lease = world.Plan.Leases[number % world.Plan.Leases.Length];
         Name = $"node{number}";
+        Directory = new DataDirectory(world);
         Process = new SimulatedProcess(world.Scheduler);
         Start();
     }
 
     public string Name { get; }
+
+    public DataDirectory Directory { get; set; }
 
     public SimulatedProcess Process { get; private set; }
 
@@ -128,7 +131,7 @@ internal sealed class Node
     {
         while (true)
         {
-            var parts = new NodeParts(_world, Name, _lease, process, _chance.Split());
+            var parts = new NodeParts(_world, Name, _lease, process, _chance.Split(), Directory);
             parts.CutOff(_isCutOff);
             Parts = parts;
             try
@@ -159,7 +162,8 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
     private NodeLinks? _links;
     private bool _isCutOff;
 
-    public NodeParts(World world, string name, TimeSpan lease, SimulatedProcess process, Chance chance)
+    public NodeParts(
+        World world, string name, TimeSpan lease, SimulatedProcess process, Chance chance, DataDirectory directory)
     {
         _world = world;
         _process = process;
@@ -168,7 +172,8 @@ internal sealed class NodeParts : IFenceTaker, IClusterSystems, IAsyncDisposable
         _clusterStore = new NodeClusterStore(world.Tables.Connect(), process);
         Member = new ClusterMember(
             _clusterStore, new NodeRegistration(name, name + ":7000", "1.0", WireFrames.Version),
-            new MembershipOptions { LeaseDuration = lease }, process.Time, new ClusterMetrics(world.Meters), _log);
+            new MembershipOptions { LeaseDuration = lease }, process.Time, new ClusterMetrics(world.Meters), _log,
+            directory.TryLock(process));
     }
 
     public ClusterMember Member { get; }

@@ -39,4 +39,7 @@ internal enum Planted
 
     /// <summary>The nodes deliver to a held mailbox.</summary>
     IgnoredHold,
+
+    /// <summary>A copy of a data directory passes as proof that its node has died.</summary>
+    CopyProvesDeath,
 }

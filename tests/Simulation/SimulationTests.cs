@@ -46,6 +46,7 @@ public sealed class SimulationTests
         Assert.True(summary.Totals["removed"] > 5 * seeds && summary.Totals["refused"] > 2 * seeds);
         Assert.True(summary.Totals["folder reads"] > 20 * seeds && summary.Totals["flag changes"] > 2 * seeds);
         Assert.True(summary.Totals["moves"] > 2 * seeds && summary.Totals["failed moves"] > seeds / 10);
+        Assert.True(seeds < BatchSeeds || summary.Totals["proved deaths"] > 0);
         string[] copies =
         [
             "plain directly", "flagged directly", "flagged from the spool", "redirected from the spool",

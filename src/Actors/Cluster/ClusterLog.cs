@@ -164,6 +164,22 @@ internal static partial class ClusterLog
         + "left at once. Placing it on its owner.")]
     public static partial void Misplaced(ILogger log, string group, string address);
 
+    [LoggerMessage(3037, LogLevel.Warning,
+        "Node {Node} does not answer. Its share of the limits is counted locally until it does or is replaced.")]
+    public static partial void CountingLocally(ILogger log, int node);
+
+    [LoggerMessage(3038, LogLevel.Information,
+        "This node's previous process (incarnation {Incarnation}) has exited, so its lease is not awaited")]
+    public static partial void PredecessorEnded(ILogger log, long incarnation);
+
+    [LoggerMessage(3039, LogLevel.Warning,
+        "Cannot use {File}: {Fault} After a crash, this node will wait for its old lease.")]
+    public static partial void NoIncarnationFile(ILogger log, string file, string fault);
+
+    [LoggerMessage(3040, LogLevel.Critical,
+        "The shard region has stopped unexpectedly. The liveness probe fails until this node is restarted.")]
+    public static partial void RegionStopped(ILogger log);
+
     /// <summary>Logs that the lease has become valid again, or that it has expired.</summary>
     public static void Good(ILogger log, bool isGood, int shards)
     {

@@ -13,6 +13,7 @@ internal sealed class ClusterMember : IAsyncDisposable
 {
     private readonly MemberDependencies _dependencies;
     private readonly Joining _joining;
+    private readonly IIncarnationRecord? _record;
     private readonly TableWatch _watch;
     private readonly DeadNodes _dead;
     private readonly TakerWait _takers;
@@ -35,14 +36,16 @@ internal sealed class ClusterMember : IAsyncDisposable
 
     public ClusterMember(
         IClusterStore store, NodeRegistration registration, MembershipOptions options, TimeProvider time,
-        ClusterMetrics metrics, ILoggerFactory log)
+        ClusterMetrics metrics, ILoggerFactory log, IIncarnationRecord? record = null)
     {
         _dependencies = new(store, options, time, metrics, log.CreateLogger("MailCluster.Cluster"));
-        _joining = new(_dependencies, registration);
+        _joining = new(_dependencies, registration, record);
+        _record = record;
         Owners = new(metrics);
         _watch = new(_dependencies, WasRead);
         _takers = new(time, options.LeaseDuration);
         _dead = new(_dependencies, _watch.Hint);
+        metrics.HasRegionFailed = () => HasRegionFailed;
         store.Changed += _watch.Hint;
     }
 
@@ -59,6 +62,9 @@ internal sealed class ClusterMember : IAsyncDisposable
 
     /// <summary>True if the other nodes have taken over this node's shards and it has not rejoined yet.</summary>
     public bool IsGivenUp => _systems is not null && _system is null;
+
+    /// <summary>True if only a restart helps. A draining node exits by itself, and must not be killed.</summary>
+    public bool HasRegionFailed => State == NodeState.Up && _system is { HasRegionFailed: true };
 
     public NodeMembership Membership => _membership;
 
@@ -351,6 +357,7 @@ internal sealed class ClusterMember : IAsyncDisposable
             return;
         }
 
+        _record?.Save(table.Cluster, lease.Self);
         _systems?.Expect([.. table.Nodes.Where(node => node.Id != lease.Self.Id && node.State != NodeState.Down)]);
         if (lease.IsGood)
         {

@@ -55,7 +55,12 @@ public sealed class ClusterMetrics
         meter.CreateObservableGauge(
             "mailcluster.cluster.node.state", () => Volatile.Read(ref _state), "{state}",
             "State of this node: 0 joining, 1 up, 2 draining, 3 down, -1 not joined yet.");
+        meter.CreateObservableGauge(
+            "mailcluster.cluster.region_failed", () => HasRegionFailed() ? 1 : 0, null,
+            "1 if this node's shard region has stopped unexpectedly. The node must be restarted.");
     }
+
+    internal Func<bool> HasRegionFailed { get; set; } = static () => false;
 
     internal void Renewed(string outcome, TimeSpan left)
     {

@@ -31,6 +31,7 @@ internal sealed class EntityRelay
         Pending = new PendingRequests(options);
         _waits = new OwnerWaits(system, owners, options.WaitsMax);
         HandOffs = new HandOffs(this, options);
+        Failures = new OwnerFailures(this);
         owners.Changed += _waits.OwnersChanged;
         owners.Changed += HandOffs.OwnersChanged;
     }
@@ -51,6 +52,8 @@ internal sealed class EntityRelay
     public PendingRequests Pending { get; }
 
     public HandOffs HandOffs { get; }
+
+    public OwnerFailures Failures { get; }
 
     public AskMetrics Metrics { get; }
 
@@ -80,6 +83,7 @@ internal sealed class EntityRelay
         for (var (tries, left) = (0, deadline); left > TimeSpan.Zero; left = TimeLeft())
         {
             var hint = Owners.Find(to.Shard);
+            ThrowIfOwnerHasFailed(message, to.Shard, since);
             if ((hint.Kind == HomeKind.Unknown && !Owners.IsRenewalLate) || (hint == asked && IsReachable(hint)))
             {
                 throw new AskFailedException(hint == asked ? AskFailure.Interrupted : AskFailure.NotHere);
@@ -97,6 +101,7 @@ internal sealed class EntityRelay
             catch (AskFailedException failure)
             {
                 write?.IsInDoubt |= failure.Why is not (AskFailure.NotHere or AskFailure.MailboxFull);
+                ThrowIfOwnerHasFailed(message, to.Shard, since);
                 if (!MayRepeat(failure.Why))
                 {
                     throw;
@@ -145,9 +150,11 @@ internal sealed class EntityRelay
         var (since, hint) = (Time.GetTimestamp(), Owners.Find(to.Shard));
         var question = new Question<TReply>(System);
         var owner = hint.Kind == HomeKind.There ? hint.Peer : default;
+        var isLimitCheck = message is ILocallyCounted { MayCountLocally: true };
         var number = Pending.TryAdd(new PendingRequest(question, to.Shard, owner, EntityWire.OctetsOf(message))
         {
             Seen = hint,
+            LimitCheckSince = isLimitCheck ? since : null,
             IsRepeatedAfterMove = isRepeatedAfterMove,
         });
         AskFailure? why = null;
@@ -169,6 +176,11 @@ internal sealed class EntityRelay
                 Deadline = After(deadline),
             };
             InlineDispatcher.TellAtOnce(region, envelope, ActorRefs.NoSender);
+            if (isLimitCheck)
+            {
+                Failures.WatchRequests();
+            }
+
             return await question.UntilAsync(deadline + grace);
         }
         catch (AskFailedException failure)
@@ -273,6 +285,7 @@ internal sealed class EntityRelay
         Pending.Interrupt(request => Owners.Find(request.Shard) is var now && (now.Peer == peer
             || (request.Owner == peer && !(hasLeft && now.Kind is HomeKind.Here or HomeKind.There))
             || (now.Kind == HomeKind.Moving && !hasLeft)));
+        Failures.LinkEnded(peer, hasLeft);
         LinkDown?.Invoke(peer);
     }
 
@@ -291,6 +304,21 @@ internal sealed class EntityRelay
     };
 
     private bool IsReachable(ShardHome hint) => RegionFor(hint) is not null;
+
+    private void ThrowIfOwnerHasFailed(object message, ShardId shard, long since)
+    {
+        if (message is not ILocallyCounted { MayCountLocally: true })
+        {
+            return;
+        }
+
+        if (Failures.Blocks(shard, since))
+        {
+            throw new AskFailedException(AskFailure.Interrupted) { HasOwnerFailed = true };
+        }
+
+        Failures.NoteWait(since);
+    }
 
     private void Send(NodeEnvelope envelope)
     {

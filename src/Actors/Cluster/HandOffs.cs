@@ -12,8 +12,15 @@ internal interface IResetByMove;
 /// <summary>A request whose sender goes on without a reply, so it does not wait for a slow hand-off.</summary>
 internal interface IOptionalRequest;
 
+/// <summary>A request to a limit that the sender can count itself while the shard's owner has failed.</summary>
+internal interface ILocallyCounted
+{
+    /// <summary>If true, the request ends as soon as <see cref="OwnerFailures"/> finds such a failure.</summary>
+    bool MayCountLocally { get; }
+}
+
 /// <summary>A request to a limit that a listener may be set to skip if the shard's owner has failed.</summary>
-internal interface ILimitRequest
+internal interface ILimitRequest : ILocallyCounted
 {
     /// <summary>If true, the request waits for a planned move, but not for a takeover.</summary>
     bool HasFallback { get; }

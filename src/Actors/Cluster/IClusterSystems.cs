@@ -39,6 +39,9 @@ internal interface IClusterSystem
     /// <summary>True if <see cref="EndedAsync"/> has completed because the join made no progress.</summary>
     bool IsJoinAbandoned { get; }
 
+    /// <summary>True if the shard region has stopped although the node is still a member.</summary>
+    bool HasRegionFailed { get; }
+
     /// <summary>Completes when the node is a member and is given shards.</summary>
     Task JoinAsync(CancellationToken cancellationToken);
 

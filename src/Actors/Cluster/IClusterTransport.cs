@@ -25,6 +25,9 @@ internal interface IClusterTransport
 
     bool IsUp(NodePeer peer);
 
+    /// <summary>Returns whether the link is up and the peer answers in time. The answer needs no database.</summary>
+    Task<bool> PingAsync(NodePeer peer, TimeSpan timeout);
+
     /// <summary>Returns false if the receiver is unknown. A message that was sent may still be lost.</summary>
     bool TrySend(NodeEnvelope envelope);
 

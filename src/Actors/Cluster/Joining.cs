@@ -5,9 +5,11 @@ namespace MailCluster.Actors.Cluster;
 
 /// <summary>
 /// Registers this node in the cluster. If a lease exists under its name, the node waits: the lease of a killed previous
-/// run expires, whereas a running node with the same name keeps renewing it.
+/// run expires, whereas a running node with the same name keeps renewing it. It does not wait for a run that has
+/// provably ended.
 /// </summary>
-internal sealed class Joining(MemberDependencies dependencies, NodeRegistration registration)
+internal sealed class Joining(
+    MemberDependencies dependencies, NodeRegistration registration, IIncarnationRecord? record)
 {
     /// <summary>A node that renews this often is running. One renewal can still arrive after a node's death.</summary>
     private const int RenewalsOfRunningNode = 2;
@@ -37,8 +39,15 @@ internal sealed class Joining(MemberDependencies dependencies, NodeRegistration 
 
                 // The holder's lease may be longer than this node's, so only its renewals show that it is running.
                 var before = holder;
-                holder = (await InTimeAsync(dependencies.Store.ReadAsync, cancellationToken)).Nodes.FirstOrDefault(
+                var table = await InTimeAsync(dependencies.Store.ReadAsync, cancellationToken);
+                holder = table.Nodes.FirstOrDefault(
                     node => node.Name.Equals(registration.Name, StringComparison.OrdinalIgnoreCase));
+                if (holder is { State: not NodeState.Down } && record?.HasEnded(table.Cluster, holder.Peer) == true)
+                {
+                    await MarkDownAsync(holder.Peer, cancellationToken);
+                    continue;
+                }
+
                 renewals = holder?.Peer != before?.Peer ? 0
                     : holder?.LeaseLeft < before?.LeaseLeft ? renewals : renewals + 1;
                 if (renewals >= RenewalsOfRunningNode && dependencies.Time.GetElapsedTime(since) > _exitTime)
@@ -80,6 +89,14 @@ internal sealed class Joining(MemberDependencies dependencies, NodeRegistration 
                 await Task.Delay(dependencies.Options.RetryAfter, dependencies.Time, cancellationToken);
             }
         }
+    }
+
+    /// <summary>Does what the previous process would have done at an orderly exit.</summary>
+    private async Task MarkDownAsync(NodePeer predecessor, CancellationToken cancellationToken)
+    {
+        _ = await InTimeAsync(
+            stop => dependencies.Store.SetStateAsync(predecessor, NodeState.Down, stop), cancellationToken);
+        ClusterLog.PredecessorEnded(dependencies.Log, predecessor.Incarnation.Value);
     }
 
     private async Task<(NodeLease? Lease, string? Refusal)> TryAsync(CancellationToken cancellationToken)

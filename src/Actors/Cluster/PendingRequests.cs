@@ -15,6 +15,9 @@ internal sealed record PendingRequest(IActorRef Asker, ShardId Shard, NodePeer O
     /// <summary>Where the shard was when the request was sent, according to the table.</summary>
     public ShardHome Seen { get; init; }
 
+    /// <summary>When the request was sent, if it is an <see cref="ILocallyCounted"/> one. Otherwise null.</summary>
+    public long? LimitCheckSince { get; init; }
+
     /// <summary>See <see cref="HandOffs.OwnersChanged"/>, which clears it.</summary>
     public bool IsRepeatedAfterMove { get; set; }
 }

@@ -10,14 +10,21 @@ namespace MailCluster.Actors.Limits;
 public sealed class LogonLimits
 {
     private readonly ShardActors _shards;
+    private readonly LogonFailures _local;
     private readonly TimeSpan _deadline;
     private readonly LimitsMetrics _metrics;
 
-    internal LogonLimits(ShardActors shards, TimeSpan deadline, LimitsMetrics metrics) =>
-        (_shards, _deadline, _metrics) = (shards, deadline, metrics);
+    /// <param name="local">This node's table, which also counts for the owners that cannot be reached.</param>
+    internal LogonLimits(ShardActors shards, LogonFailures local, TimeSpan deadline, LimitsMetrics metrics)
+    {
+        _shards = shards;
+        _local = local;
+        _deadline = deadline;
+        _metrics = metrics;
+    }
 
     /// <summary>
-    /// Call before checking a password. If the owning node does not reply in time, the attempt is allowed.
+    /// Call before checking a password. If the owning node does not reply in time, this node's own count decides.
     /// </summary>
     /// <param name="name">
     /// Null if the SASL mechanism has not supplied the name yet; only the address is checked.
@@ -81,14 +88,35 @@ public sealed class LogonLimits
         }
         catch (AskFailedException)
         {
-            return LogonVerdict.Free;
+            return _local.Judge(subject, from);
         }
     }
 
-    /// <summary>Notifies the key's entity. If it is unreachable, this attempt goes uncounted.</summary>
-    private void Notify(LimitKey subject, SourceKey? from, bool isSuccess) => _shards.Tell(
-        EntityAddress.Of(subject),
-        isSuccess && from is { } source
-            ? new SourceProtocol.LogonSucceeded(source)
-            : new SourceProtocol.LogonFailed(from));
+    /// <summary>Notifies the key's entity. If it is unreachable, this node counts the attempt.</summary>
+    private void Notify(LimitKey subject, SourceKey? from, bool isSuccess)
+    {
+        if (isSuccess && from is { } source)
+        {
+            if (!TryTell(subject, new SourceProtocol.LogonSucceeded(source)))
+            {
+                _local.Succeed(subject, source);
+            }
+        }
+        else if (!TryTell(subject, new SourceProtocol.LogonFailed(from)))
+        {
+            _local.Fail(subject, from);
+        }
+    }
+
+    private bool TryTell(LimitKey subject, object message)
+    {
+        var entity = EntityAddress.Of(subject);
+        if (_shards.Relay is { } relay)
+        {
+            return !relay.Failures.Blocks(entity.Shard, relay.Time.GetTimestamp()) && relay.Tell(entity, message);
+        }
+
+        _shards.Tell(entity, message);
+        return true;
+    }
 }

@@ -24,6 +24,7 @@ public sealed partial class SourceLimits
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly LogonFailures _failures;
+    private readonly LocalRates _localRates;
     private long _lateLogged = long.MinValue;
 
     public SourceLimits(ShardActors shards, SourceLimitOptions options, LimitsMetrics metrics, ILoggerFactory log)
@@ -38,12 +39,13 @@ public sealed partial class SourceLimits
         _deadline = shards.Relay is null ? options.AskDeadline : options.ClusterAskDeadline;
         Entities = new LiveEntities(shards.System, options.IdleTimeout / SourceActor.SweepsPerIdleTimeout);
         _failures = new LogonFailures(options.Logons, _time, comparer);
+        _localRates = new LocalRates(options, _time, comparer);
         var dependencies = new SourceDependencies(
             shards, options, Entities, shards.Relay is { } relay ? new PermitReports(relay, _held, comparer) : null,
             new TarpitDelays(options, _time, comparer), _failures, _refusals, _time, _log);
         shards.Sources = SourceActor.Props(dependencies);
         _residents = shards.Relay is null ? null : new LimitResidents(dependencies, _held, metrics);
-        Logons = new LogonLimits(shards, options.AskDeadline, metrics);
+        Logons = new LogonLimits(shards, _failures, options.AskDeadline, metrics);
         metrics.Observe(
             () => dependencies.Occupied.Count, () => _held.Count, () => dependencies.Tarpit.Count,
             () => dependencies.Failures.Count);
@@ -75,11 +77,11 @@ public sealed partial class SourceLimits
     /// <param name="connection">The connection's id, unique within this process.</param>
     /// <param name="limit">Maximum connections of the client on this listener, including this one; at least 1.</param>
     public ValueTask<Admission> AdmitAsync(string binding, SourceKey source, long connection, int limit) =>
-        AdmitAsync(binding, LimitKey.Of(source), connection, limit, hasFallback: false);
+        AdmitAsync(binding, LimitKey.Of(source), connection, limit, OwnerFallback.Wait);
 
     /// <inheritdoc cref="AdmitAsync(string, SourceKey, long, int)"/>
     public ValueTask<Admission> AdmitAsync(string binding, AccountId user, long connection, int limit) =>
-        AdmitAsync(binding, LimitKey.Of(user), connection, limit, hasFallback: false);
+        AdmitAsync(binding, LimitKey.Of(user), connection, limit, OwnerFallback.Wait);
 
     /// <summary>
     /// Releases a connection's permit, without waiting. Safe to call twice, or for a connection that holds none.
@@ -123,16 +125,19 @@ public sealed partial class SourceLimits
     /// <param name="key">The sender that the message counts against.</param>
     /// <param name="perMinute">At least 1.</param>
     public ValueTask<RateVerdict> TakeMessageAsync(string binding, RateKey key, int perMinute) =>
-        TakeMessageAsync(binding, key, perMinute, hasFallback: false);
+        TakeMessageAsync(binding, key, perMinute, OwnerFallback.Wait);
 
-    /// <param name="hasFallback">See <see cref="ILimitRequest.HasFallback"/>.</param>
-    internal ValueTask<RateVerdict> TakeMessageAsync(string binding, RateKey key, int perMinute, bool hasFallback)
+    internal ValueTask<RateVerdict> TakeMessageAsync(string binding, RateKey key, int perMinute, OwnerFallback fallback)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(perMinute, 1);
-        var take = new SourceProtocol.Take(binding, perMinute) { HasFallback = hasFallback };
-        var answer = _shards.AskAsync<RateVerdict>(
-            EntityAddress.Of(LimitKey.Of(binding, key)), take, _deadline, isRepeatable: false);
-        return answer.IsCompletedSuccessfully ? new(Counted(answer.Result)) : VerdictAsync(answer);
+        var sender = LimitKey.Of(binding, key);
+        var take = new SourceProtocol.Take(binding, perMinute)
+        {
+            HasFallback = fallback == OwnerFallback.Admit,
+            MayCountLocally = fallback != OwnerFallback.Wait,
+        };
+        var answer = _shards.AskAsync<RateVerdict>(EntityAddress.Of(sender), take, _deadline, isRepeatable: false);
+        return answer.IsCompletedSuccessfully ? new(Counted(answer.Result)) : VerdictAsync(sender, take, answer);
     }
 
     /// <summary>
@@ -141,9 +146,8 @@ public sealed partial class SourceLimits
     public void OweTarpit(SourceKey source) =>
         _shards.Tell(EntityAddress.Of(LimitKey.Of(source)), new SourceProtocol.OweTarpit());
 
-    /// <param name="hasFallback">See <see cref="ILimitRequest.HasFallback"/>.</param>
     internal ValueTask<Admission> AdmitAsync(
-        string binding, LimitKey subject, long connection, int limit, bool hasFallback)
+        string binding, LimitKey subject, long connection, int limit, OwnerFallback fallback)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(limit, 1);
         if (_refusals.Answers(binding, subject, limit))
@@ -154,7 +158,8 @@ public sealed partial class SourceLimits
 
         var admit = new SourceProtocol.Admit(binding, connection, limit, _held.Request(subject, binding, connection))
         {
-            HasFallback = hasFallback,
+            HasFallback = fallback == OwnerFallback.Admit,
+            MayCountLocally = fallback != OwnerFallback.Wait,
         };
         var asked = new Asked(subject, admit, _refusals.Freed(subject), _time.GetTimestamp());
         var answer = _shards.AskAsync<Admission>(EntityAddress.Of(subject), admit, _deadline, isRepeatable: true);
@@ -178,6 +183,17 @@ public sealed partial class SourceLimits
         {
             return Answered(asked, await answer);
         }
+        catch (AskFailedException failed) when (failed.HasOwnerFailed)
+        {
+            // The permit is held if this node's connections leave room for it. The next owner gets it in a report.
+            var verdict = Answered(asked, Admission.Admitted);
+            if (verdict == Admission.Admitted)
+            {
+                _metrics.AdmittedUnasked();
+            }
+
+            return verdict;
+        }
         catch (AskFailedException failed)
         {
             NoteFailure(failed.Why);
@@ -185,11 +201,16 @@ public sealed partial class SourceLimits
         }
     }
 
-    private async ValueTask<RateVerdict> VerdictAsync(ValueTask<RateVerdict> answer)
+    private async ValueTask<RateVerdict> VerdictAsync(
+        LimitKey sender, SourceProtocol.Take take, ValueTask<RateVerdict> answer)
     {
         try
         {
             return Counted(await answer);
+        }
+        catch (AskFailedException failed) when (failed.HasOwnerFailed)
+        {
+            return Counted(_localRates.Take(sender, take.Binding, take.PerMinute));
         }
         catch (AskFailedException failed)
         {

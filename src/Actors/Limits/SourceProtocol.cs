@@ -16,6 +16,8 @@ internal static class SourceProtocol
     {
         public bool HasFallback { get; init; }
 
+        public bool MayCountLocally { get; init; }
+
         /// <summary>
         /// Replies with a value instead of a failure, so that clients cannot cause costly exceptions.
         /// </summary>
@@ -30,6 +32,8 @@ internal static class SourceProtocol
     public sealed record Take(string Binding, int PerMinute) : IRefusable, IResetByMove, ILimitRequest
     {
         public bool HasFallback { get; init; }
+
+        public bool MayCountLocally { get; init; }
 
         /// <inheritdoc cref="Admit.Refuse"/>
         public void Refuse(AskFailure why, IActorRef sender) => sender.Answer(RateVerdict.Unreachable);
@@ -46,8 +50,10 @@ internal static class SourceProtocol
 
     /// <summary>Checks a login attempt against earlier failures. The reply is a <see cref="LogonVerdict"/>.</summary>
     /// <param name="From">The client address if the source is a login name; null if it is the address itself.</param>
-    public sealed record JudgeLogon(SourceKey? From) : IRefusable, IOptionalRequest
+    public sealed record JudgeLogon(SourceKey? From) : IRefusable, IOptionalRequest, ILocallyCounted
     {
+        public bool MayCountLocally => true;
+
         /// <summary>
         /// Allows the attempt: an unavailable count must not lock users out. MaxLogonFailures still limits each
         /// connection.

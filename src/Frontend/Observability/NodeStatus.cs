@@ -1,3 +1,4 @@
+using MailCluster.Actors.Limits;
 using MailCluster.Actors.Storage;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Edge.Accept;
@@ -15,11 +16,19 @@ internal sealed class NodeStatus(
     Storage.Bodies.ObjectStoreState? objects = null, TrialRestore? trial = null)
 {
     private volatile bool _isServing;
+    private volatile bool _isStopping;
     private volatile bool _isDraining;
+
+    /// <summary>True from the signal on. New clients are refused only when the node is also draining.</summary>
+    public bool IsStopping => _isStopping || _isDraining;
 
     public bool IsDraining => _isDraining;
 
     public bool IsServing => _isServing && !_isDraining;
+
+    /// <summary>A fault that only a restart of the process ends, or null.</summary>
+    public string? FatalFault =>
+        cluster is { Member.HasRegionFailed: true } ? "the shard region has stopped: restart this node" : null;
 
     /// <summary>The reasons why the node is not ready. Empty if it is ready.</summary>
     public IReadOnlyList<string> Reasons
@@ -27,7 +36,7 @@ internal sealed class NodeStatus(
         get
         {
             var reasons = new List<string>();
-            if (_isDraining)
+            if (IsStopping)
             {
                 reasons.Add("the node is draining");
             }
@@ -39,6 +48,11 @@ internal sealed class NodeStatus(
             if (store.Fault is { } fault && cluster?.Outage is null)
             {
                 reasons.Add($"the store cannot be written to: {fault}");
+            }
+
+            if (FatalFault is { } fatal)
+            {
+                reasons.Add(fatal);
             }
 
             if (cluster is not null)
@@ -84,9 +98,21 @@ internal sealed class NodeStatus(
     public bool AdmitsUnchecked(SourceRules listener) => listener.WhenUnreachable == LimitFallback.Admit
         || (listener.IsGateway && cluster is { AcceptsMailAlone: true });
 
+    public OwnerFallback FallbackOf(SourceRules listener)
+    {
+        if (AdmitsUnchecked(listener))
+        {
+            return OwnerFallback.Admit;
+        }
+
+        return listener.WhenUnreachable == LimitFallback.Refuse ? OwnerFallback.Wait : OwnerFallback.CountLocally;
+    }
+
     internal event Action? DrainStarted;
 
     public void Serve() => _isServing = true;
+
+    public void AnnounceStop() => _isStopping = true;
 
     public void Drain()
     {

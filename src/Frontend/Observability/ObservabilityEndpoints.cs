@@ -5,7 +5,7 @@ using Prometheus;
 namespace MailCluster.Frontend.Observability;
 
 internal sealed record HealthReport(
-    [property: Description("\"live\", \"ready\", \"degraded\" or \"not ready\".")] string Status,
+    [property: Description("\"live\", \"failed\", \"ready\", \"degraded\" or \"not ready\".")] string Status,
     IReadOnlyList<string> Reasons);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
@@ -27,10 +27,14 @@ internal static class ObservabilityEndpoints
             })
             .WithMetadata(new HttpMethodMetadata([HttpMethods.Get])).ExcludeFromDescription();
 
-        routes.MapGet("/health/live", () => Results.Json(new HealthReport("live", []), HealthJson.Default.HealthReport))
+        routes.MapGet("/health/live", (NodeStatus status) => Liveness(status))
             .WithTags("Health").WithName("live").WithSummary("Checks whether the process is alive")
-            .WithDescription("Returns 200 as long as the process can respond. Restart it if it does not.")
-            .Produces<HealthReport>();
+            .WithDescription(
+                "Returns 200 as long as the process can respond, also during a drain, a partition or an outage of the "
+                + "database. Returns 503 if the shard region has stopped unexpectedly. Restart the node in that case, "
+                + "or if it does not respond.")
+            .Produces<HealthReport>()
+            .Produces<HealthReport>(StatusCodes.Status503ServiceUnavailable);
 
         routes.MapGet("/health/ready", (NodeStatus status) =>
             {
@@ -49,6 +53,10 @@ internal static class ObservabilityEndpoints
             .Produces<HealthReport>()
             .Produces<HealthReport>(StatusCodes.Status503ServiceUnavailable);
     }
+
+    private static IResult Liveness(NodeStatus status) => status.FatalFault is { } fault
+        ? Results.Json(new HealthReport("failed", [fault]), HealthJson.Default.HealthReport, statusCode: 503)
+        : Results.Json(new HealthReport("live", []), HealthJson.Default.HealthReport);
 
     private static (bool IsReady, HealthReport Report) Readiness(NodeStatus status) =>
         status.Reasons is { Count: > 0 } reasons ? (false, new("not ready", reasons))

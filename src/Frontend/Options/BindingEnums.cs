@@ -27,6 +27,9 @@ public enum LimitFallback
 {
     Refuse,
     Admit,
+
+    /// <summary>Like Refuse, but while that node has failed, each node applies the limit to its own clients.</summary>
+    CountLocally,
 }
 
 public enum StoreKind

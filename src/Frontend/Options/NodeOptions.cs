@@ -30,8 +30,9 @@ public sealed record NodeOptions(string Name, string DataDirectory, string? Adve
                 "The host:port at which other nodes reach this node. If null, the first entry of Cluster.Endpoint with "
                 + "a specific address and port is used."),
             reader.Duration("DrainTimeout", TimeSpan.FromMinutes(11), TimeSpan.Zero, TimeSpan.FromDays(1),
-                "How long a node that is shutting down waits for sessions to finish. The default is one minute more "
-                + "than the longest default ConnectionTimeout, so that no SMTP transaction is interrupted."));
+                "How long a node that is shutting down waits for sessions to finish, and for remote servers to "
+                + "confirm outbound mail. The default is one minute more than the longest default ConnectionTimeout, "
+                + "so that no SMTP transaction is interrupted."));
     }
 
     private static readonly System.Buffers.SearchValues<char> NameCharacters =

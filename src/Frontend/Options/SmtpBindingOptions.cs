@@ -236,10 +236,12 @@ public sealed record SmtpBindingOptions
         AuthTarpitInterval =
             reader.Duration("AuthTarpitInterval", preset.AuthTarpitInterval, TimeSpan.Zero, TimeSpan.FromMinutes(10),
             "How long the reply to a failed AUTH is delayed. 0 disables the delay. (Requirement OXSMTP-EV-19.)"),
-        WhenLimitHomeUnreachable = reader.Choice("WhenLimitHomeUnreachable", LimitFallback.Refuse,
-            "What to do with a new connection when the node that counts connections for its IP address does not "
-            + "respond. Refuse waits for another node to take over and replies 421 if none does, so that the limit is "
-            + "never exceeded. Admit accepts the connection after three seconds. See also Cluster.AcceptMailWhenCutOff."),
+        WhenLimitHomeUnreachable = reader.Choice("WhenLimitHomeUnreachable", LimitFallback.CountLocally,
+            "What to do with a new connection or message when the node that counts its limit does not respond. Refuse "
+            + "waits for another node to take over and replies 421 if none does, so that the limit is never exceeded. "
+            + "CountLocally waits at most three seconds for a failed node, and each node then applies the limit to "
+            + "its own clients. Admit also goes on if this node has lost the database or the cluster. See also "
+            + "Cluster.AcceptMailWhenCutOff."),
         MaxAcknowledgementDelay =
             reader.Duration("MaxAcknowledgementDelay", preset.MaxAcknowledgementDelay, TimeSpan.Zero, Day,
             "How long the final 250 waits for delivery to the mailboxes once the message is safely stored. The default "

@@ -44,6 +44,7 @@ public sealed class ConnectionAdmissionTests : IAsyncDisposable
     [Theory]
     [Trait("Requirement", "OXSMTP-EV-13")]
     [InlineData(LimitFallback.Refuse, ConnectionRefusal.LimitUnknown)]
+    [InlineData(LimitFallback.CountLocally, ConnectionRefusal.LimitUnknown)]
     [InlineData(LimitFallback.Admit, null)]
     public async Task Admission_when_the_source_owner_is_unreachable_is_configurable(
         LimitFallback setting, object? expected)

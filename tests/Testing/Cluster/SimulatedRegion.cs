@@ -23,6 +23,8 @@ internal sealed class SimulatedRegion(
 
     public bool IsJoinAbandoned => false;
 
+    public bool HasRegionFailed => false;
+
     public async Task JoinAsync(CancellationToken cancellationToken)
     {
         while (!sharding.HasMembers && !await TryFoundAsync())

@@ -26,6 +26,7 @@ internal sealed class SimulatedTransport : IClusterTransport, ICanTell, ISimulat
     private readonly IShardHomes _owners;
     private readonly WireFrames _frames;
     private readonly List<EntityEnvelope> _buffer = [];
+    private readonly Dictionary<NodePeer, TaskCompletionSource<bool>> _pings = [];
 
     public SimulatedTransport(
         SimulatedNetwork network, NodePeer self, IShardHomes owners, ActorSystem system, IMeterFactory meters,
@@ -62,6 +63,20 @@ internal sealed class SimulatedTransport : IClusterTransport, ICanTell, ISimulat
     private bool IsDraining => _owners.Nodes.Any(node => node.Peer == _owners.Self && node.State == NodeState.Draining);
 
     public bool IsUp(NodePeer peer) => Links.IsUp(peer);
+
+    public async Task<bool> PingAsync(NodePeer peer, TimeSpan timeout)
+    {
+        if (!IsUp(peer))
+        {
+            return false;
+        }
+
+        var answer = _pings[peer] = new();
+        using var timer = Relay.Time.CreateTimer(
+            _ => answer.TrySetResult(false), null, timeout, Timeout.InfiniteTimeSpan);
+        TrySend(peer, '?', WireFrames.Write(Links.Self), Traffic.Asks);
+        return await answer.Task;
+    }
 
     /// <summary>Starts again under a new incarnation, as a new actor system does.</summary>
     public void Rejoin(NodePeer self, ImmutableArray<NodeRow> others)
@@ -121,6 +136,14 @@ internal sealed class SimulatedTransport : IClusterTransport, ICanTell, ISimulat
         {
             Arrive(_frames.Read(EntityFrame.Parser.ParseFrom(frame.AsSpan(1))));
         }
+        else if (frame[0] == '?')
+        {
+            TrySend(SenderOfPing(frame), '!', WireFrames.Write(Links.Self), Traffic.Asks);
+        }
+        else if (frame[0] == '!')
+        {
+            _pings.GetValueOrDefault(SenderOfPing(frame))?.TrySetResult(true);
+        }
         else
         {
             Relay.Receive(_frames.Read(NodeFrame.Parser.ParseFrom(frame.AsSpan(1))));
@@ -138,6 +161,8 @@ internal sealed class SimulatedTransport : IClusterTransport, ICanTell, ISimulat
         var (sender, parts) = _network.Streams[BitConverter.ToInt32(source.Span)];
         return new CarriedStream(parts.Source.SelectAsync(1, part => CarryAsync(sender, part)));
     }
+
+    private static NodePeer SenderOfPing(byte[] frame) => WireFrames.Read(NodeStart.Parser.ParseFrom(frame.AsSpan(1)));
 
     /// <summary>The two ends of a stream ref talk directly, so the network's part is added here.</summary>
     private async Task<MaildropPart> CarryAsync(NodePeer sender, MaildropPart part)

@@ -58,7 +58,7 @@ internal sealed class ConnectionAdmission(
         var limit = binding.Sources.LimitWith(binding.Slots.Max, before);
         var admission = await limits.AdmitAsync(
             binding.Scope, LimitKey.Of(connection.Source), connection.Id, limit,
-            status.AdmitsUnchecked(binding.Sources)).ConfigureAwait(false);
+            status.FallbackOf(binding.Sources)).ConfigureAwait(false);
         return admission switch
         {
             Admission.Admitted => new(null, true, true, false),

@@ -42,7 +42,7 @@ internal sealed record SourceRules
     /// </summary>
     public bool Tarpits { get; init; }
 
-    public LimitFallback WhenUnreachable { get; init; }
+    public LimitFallback WhenUnreachable { get; init; } = LimitFallback.CountLocally;
 
     public MessageRateSource MessageRateSource { get; init; }
 

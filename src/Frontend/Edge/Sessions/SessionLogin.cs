@@ -63,7 +63,7 @@ internal sealed class SessionLogin(ISessionTurns turns, string protocol, EdgeSer
 
         // It is noted first, so that a session that ends while it waits gives the permit back.
         _permit = (scope, user.Account);
-        turns.Ask(services.Limits.AdmitAsync(scope, user.Account, turns.Connection.Id, max), admission =>
+        turns.Ask(TakePermitAsync(scope, user.Account, max), admission =>
         {
             if (admission is Admission.TooMany or Admission.Unreachable)
             {
@@ -90,6 +90,9 @@ internal sealed class SessionLogin(ISessionTurns turns, string protocol, EdgeSer
         _guard.LeaveContext();
         ReleasePermit();
     }
+
+    private ValueTask<Admission> TakePermitAsync(string scope, AccountId person, int limit) =>
+        services.Limits.AdmitAsync(scope, LimitKey.Of(person), turns.Connection.Id, limit, OwnerFallback.CountLocally);
 
     private void Audit(SaslIdentity user, Action<LoginAdmission> then)
     {

@@ -115,7 +115,7 @@ internal sealed class TransactionDriver(
         };
         var verdict = await services.Limits.TakeMessageAsync(
             binding.Edge.Scope, key, binding.Edge.Sources.MessagesPerMinute,
-            services.Smtp.Status.AdmitsUnchecked(binding.Edge.Sources)).ConfigureAwait(false);
+            services.Smtp.Status.FallbackOf(binding.Edge.Sources)).ConfigureAwait(false);
         return verdict switch
         {
             RateVerdict.Taken => SmtpAnswer.MessageTaken.Within,

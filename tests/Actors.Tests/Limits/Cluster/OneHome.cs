@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Cluster;
 using MailCluster.Shared.Cluster;
 
@@ -11,6 +12,10 @@ internal sealed class OneHome(NodePeer self, ShardId[] shards) : IShardHomes
     public event Action? Changed;
 
     public NodePeer Self => self;
+
+    public ImmutableArray<NodeRow> Nodes { get; set; } = [];
+
+    public bool IsLeased { get; set; }
 
     public ShardHome Find(ShardId shard) =>
         shards.Contains(shard) ? _home : new ShardHome(HomeKind.Unknown, 0, default);
