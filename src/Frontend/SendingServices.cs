@@ -41,10 +41,10 @@ internal static class SendingServices
         services.AddSingleton<IOutgoingMail>(Outgoing).AddSingleton<IRemoteTransport>(Transport);
         if (options.Outbound.IsOn && options.Store.Kind == StoreKind.PostgreSql)
         {
-            services.AddHostedService(static provider => new DelegationDrain(new DelegatedTransfers(
+            services.AddSingleton(static provider => new DelegatedTransfers(
                 provider.GetRequiredService<EntityRelay>(), provider.GetRequiredService<SmtpTransport>(),
                 provider.GetRequiredService<LocalAddresses>(),
-                provider.GetRequiredService<OutboundOptions>().TransfersMax, LogOf(provider))));
+                provider.GetRequiredService<OutboundOptions>().TransfersMax, LogOf(provider)));
         }
     }
 
@@ -67,27 +67,5 @@ internal static class SendingServices
         return new(
             provider.GetRequiredService<SmtpTransport>(), policy, provider.GetRequiredService<LocalAddresses>(), others,
             provider.GetRequiredService<OutboundOptions>(), provider.GetRequiredService<TimeProvider>(), log);
-    }
-
-    /// <summary>
-    /// Ends the transfers that this node runs for others while it can still report their results. Otherwise their
-    /// messages would be sent twice.
-    /// </summary>
-    private sealed class DelegationDrain(DelegatedTransfers transfers) : IHostedLifecycleService
-    {
-        private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(10);
-
-        public async Task StoppingAsync(CancellationToken cancellationToken) => await transfers.StopAsync()
-            .WaitAsync(WaitMax, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-        public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }

@@ -42,6 +42,7 @@ internal sealed class ObjectMetrics
         Moved = meter.CreateCounter<long>(
             "mailcluster.objects.moved", "{body}", "Stored bodies that were moved, sealed or unsealed.");
         Observe("writable", null, () => Writable, "1 while this node can write to the object store, otherwise 0.");
+        Observe("unclaimed", null, () => Unclaimed, "1 while another database owns the bucket. See \"store claim\".");
         Observe("unmoved", "{body}", () => Unmoved, "Bodies in the database that wait to become objects.");
         Observe(
             "awaiting.deletion", "{object}", () => AwaitingDeletion,
@@ -59,6 +60,8 @@ internal sealed class ObjectMetrics
 
     /// <summary>A gauge is not reported while its value is null.</summary>
     public long? Writable { get; set; }
+
+    public long? Unclaimed { get; set; }
 
     public long? Unmoved { get; set; }
 

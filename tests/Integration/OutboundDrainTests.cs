@@ -8,7 +8,38 @@ namespace MailCluster.Integration;
 [Trait("Group", "cluster")]
 public sealed class OutboundDrainTests
 {
+    private const string AwaitsReplies = "for remote servers to confirm outbound mail";
     private const string Text = "Subject: slow\r\n\r\nbody\r\n";
+
+    [Fact]
+    public async Task A_single_node_waits_for_a_late_reply_and_serves_its_mailboxes_meanwhile()
+    {
+        using OtherHosts hosts = new();
+        using Workplace workplace = new();
+        TaskCompletionSource received = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        TaskCompletionSource<string?> reply = new();
+        Receiver receiver = hosts.Add(
+            "slow.test", command => command == "." && received.TrySetResult() ? new(reply.Task) : default);
+        NodeSettings settings = new(workplace);
+        hosts.Connect(settings);
+        settings.Root["Node"]!["DrainTimeout"] = "00:10:00";
+        using (Node node = Node.Start(settings))
+        {
+            Submission.Send(node, 1, Text, "a@slow.test");
+            await received.Task;
+
+            node.Terminate();
+            Until.True(() => node.Log.Contains(AwaitsReplies, StringComparison.Ordinal), "the drain waits");
+            node.Deliver(2, Text);
+            Assert.Single(node.Mailbox(2));
+            reply.SetResult(null);
+            Assert.Equal(0, node.WaitForExit());
+        }
+
+        using Node restarted = Node.Start(settings);
+        Assert.DoesNotContain("slow.test", restarted.Admin("queue", "list"), StringComparison.Ordinal);
+        Assert.Single(receiver.Taken);
+    }
 
     [Fact]
     public void The_new_owner_repeats_a_deferred_message_but_not_an_accepted_one()
@@ -41,7 +72,10 @@ public sealed class OutboundDrainTests
         Submission.Send(other, 1, Text, "c@slow.test");
         Until.True(() => Recipients().Contains("c@slow.test"), "the new owner has read the queue");
         session.Ask("QUIT", "+OK");
-        Until.True(() => owner.Log.Contains("Drained after", StringComparison.Ordinal), "the old owner is exiting");
+        Until.True(() => owner.Log.Contains(AwaitsReplies, StringComparison.Ordinal), "the old owner waits");
+
+        // The reply comes later than a closing node would wait for it.
+        cluster.Execute("SELECT pg_sleep(12)");
         replies[0].SetResult(null);
         replies[1].SetResult("450 4.2.0 not now");
 

@@ -1,5 +1,7 @@
 using System.Runtime.InteropServices;
 using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Sending;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
@@ -14,14 +16,17 @@ namespace MailCluster.Frontend.Edge;
 /// Listeners close only afterwards, so a late client gets 421 instead of a reset. In a cluster, other nodes take over
 /// the mailboxes at once, and the remaining sessions access them there. IMAP sessions are notified gradually.
 /// </summary>
+/// <param name="delegated">The transfers that this node runs for others, or null.</param>
 /// <param name="shards">Null on a single node, which has no peer to take over its mailboxes.</param>
 internal sealed class EdgeDrain(
     NodeStatus status, IdleClock clock, MailClusterOptions options, TimeProvider time, ILogger<EdgeDrain> log,
-    IShardDrain? shards = null, IShardHomes? homes = null)
+    IServiceProvider services, IShardDrain? shards = null, IShardHomes? homes = null,
+    DelegatedTransfers? delegated = null)
     : IHostedLifecycleService, IDisposable
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LastLines = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LastReplies = TimeSpan.FromSeconds(10);
 
     private readonly CancellationTokenSource _stopWaiting = new();
     private readonly List<PosixSignalRegistration> _signals = [];
@@ -34,7 +39,7 @@ internal sealed class EdgeDrain(
         {
             _signals.Add(PosixSignalRegistration.Create(signal, _ =>
             {
-                if (status.IsDraining)
+                if (status.IsStopping)
                 {
                     _stopWaiting.Cancel();
                 }
@@ -48,13 +53,23 @@ internal sealed class EdgeDrain(
 
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
-        status.Drain();
+        var outbound = status.IsServing ? services.GetRequiredService<OutboundMail>() : null;
+        status.AnnounceStop();
         var started = time.GetTimestamp();
-        EdgeLog.DrainStarted(log, clock.Count, options.Node.DrainTimeout);
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stopWaiting.Token);
         var longest = options.Node.DrainTimeout > LastLines ? options.Node.DrainTimeout : LastLines;
         using var tooLate = new CancellationTokenSource(longest, time);
         using var handingOver = CancellationTokenSource.CreateLinkedTokenSource(enough.Token, tooLate.Token);
+        if (outbound is not null && !HasServingPeer())
+        {
+            // No other node serves the mailboxes, so clients are admitted while a remote server delays the exit.
+            await AwaitRepliesAsync(outbound.StopAsync(), options.Node.DrainTimeout / 2, enough.Token)
+                .ConfigureAwait(false);
+        }
+
+        status.Drain();
+        EdgeLog.DrainStarted(log, clock.Count, options.Node.DrainTimeout);
+        var delegatedEnded = delegated?.StopAsync() ?? Task.CompletedTask;
         var handedOver = shards?.HandOverAsync(handingOver.Token) ?? Task.CompletedTask;
         var paced = clock.LongLivedSessions().ToList();
         while (clock.Count > 0 && time.GetElapsedTime(started) < options.Node.DrainTimeout
@@ -78,6 +93,14 @@ internal sealed class EdgeDrain(
 
         await handedOver.ConfigureAwait(false);
         EdgeLog.DrainEnded(log, time.GetElapsedTime(started).TotalSeconds, cut);
+
+        var ownEnded = outbound?.StopAsync() ?? Task.CompletedTask;
+        var left = options.Node.DrainTimeout - time.GetElapsedTime(started);
+
+        // The node's own transfers get some more seconds when it closes. Those for other nodes get them here.
+        var least = delegatedEnded.IsCompleted ? TimeSpan.Zero : LastReplies;
+        var limit = left > least ? left : least;
+        await AwaitRepliesAsync(Task.WhenAll(ownEnded, delegatedEnded), limit, enough.Token).ConfigureAwait(false);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -90,6 +113,20 @@ internal sealed class EdgeDrain(
         foreach (var signal in _signals)
         {
             signal.Dispose();
+        }
+    }
+
+    /// <summary>
+    /// Waits for the replies to outbound messages that were sent completely. Without its reply, a message would
+    /// be sent again (RFC 5321 §4.5.3.2.6).
+    /// </summary>
+    private async Task AwaitRepliesAsync(Task ended, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        if (!ended.IsCompleted && limit > TimeSpan.Zero)
+        {
+            EdgeLog.DrainAwaitsReplies(log, limit);
+            await ended.WaitAsync(limit, time, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

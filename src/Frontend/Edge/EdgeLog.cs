@@ -34,6 +34,10 @@ internal static partial class EdgeLog
         "Drained after {Seconds} s; {Cut} connections were closed before they finished")]
     public static partial void DrainEnded(ILogger log, double seconds, int cut);
 
+    [LoggerMessage(1012, LogLevel.Information,
+        "Waiting up to {Limit} for remote servers to confirm outbound mail. A second signal ends the wait.")]
+    public static partial void DrainAwaitsReplies(ILogger log, TimeSpan limit);
+
     [LoggerMessage(1030, LogLevel.Information,
         "This node has {Sessions} IMAP sessions, and the mean is {Mean}. It slowly closes idle ones, so that their "
         + "clients reconnect to other nodes")]
