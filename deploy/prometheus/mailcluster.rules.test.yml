@@ -26,6 +26,7 @@ tests:
             exp_annotations:
               summary: Fewer than two nodes are responding
               description: The mail service is down, or will go down with the next node failure or update.
+              runbook_url: docs/troubleshooting.md#the-node-does-not-start
   - name: a single node is healthy, then goes down
     interval: 1m
     input_series:
@@ -40,6 +41,7 @@ tests:
             exp_annotations:
               summary: Fewer than two nodes are responding
               description: The mail service is down, or will go down with the next node failure or update.
+              runbook_url: docs/troubleshooting.md#the-node-does-not-start
   - name: one certificate expires in six days, and another was renewed
     interval: 1m
     input_series:
@@ -66,7 +68,8 @@ tests:
           - exp_labels: { severity: critical, instance: "node1:8080" }
             exp_annotations:
               summary: "node1:8080 cannot write to the database"
-              description: Senders get a 451 reply and will retry. No acknowledged mail is lost. Check /health/ready and PostgreSQL.
+              description: Senders get a 451 reply and will retry. Check /health/ready and PostgreSQL.
+              runbook_url: docs/troubleshooting.md#the-database-accepts-no-writes
       - { eval_time: 20m, alertname: MailClusterStoreFails, exp_alerts: [] }
   - name: one commit in fifty takes seconds
     interval: 15s
@@ -154,6 +157,7 @@ tests:
             exp_annotations:
               summary: Some mailboxes have had no owning node for a minute
               description: "No node is taking over the shards of a dead node. Run `mailcluster cluster status` and check PostgreSQL."
+              runbook_url: docs/cluster.md#what-happens-when-something-fails
       - eval_time: 8m
         alertname: MailClusterLeaseRenewalsFail
         exp_alerts:
@@ -211,6 +215,7 @@ tests:
             exp_annotations:
               summary: "600 messages are queued, and no remote server has accepted any for an hour"
               description: "Run `mailcluster queue why` to see the replies of remote servers. Outbound port 25 may be blocked, DNS may be down, or your IP address may be on a blocklist."
+              runbook_url: docs/troubleshooting.md#mail-stays-in-the-queue
   - name: certificates and directories stay stuck
     interval: 1m
     input_series:
@@ -287,6 +292,7 @@ tests:
             exp_annotations:
               summary: "node1:8080 cannot read from the object store"
               description: "Clients get temporary errors for large messages that are not cached. Run `mailcluster store status`, and check the S3 server and the credentials."
+              runbook_url: docs/object-storage.md#when-the-object-store-fails
       - { eval_time: 30m, alertname: MailClusterObjectsLost, exp_alerts: [] }
       - eval_time: 45m
         alertname: MailClusterObjectsLost
@@ -295,6 +301,7 @@ tests:
             exp_annotations:
               summary: "The object of a stored message is damaged"
               description: "The message cannot be read. Run `mailcluster store audit`, and restore the objects that it lists from the bucket's backup."
+              runbook_url: docs/object-storage.md#lost-messages
       - { eval_time: 30m, alertname: MailClusterObjectStoreSlow, exp_alerts: [] }
       - eval_time: 1h
         alertname: MailClusterObjectStoreSlow
@@ -342,6 +349,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL refuses the login of node1:8080"
               description: "The node works only while its open connections last. Update the password file, or change Store.ConnectionString and reload."
+              runbook_url: docs/deployment.md#change-the-database-password
       - { eval_time: 30m, alertname: MailClusterDatabaseLoginRefused, exp_alerts: [] }
       - eval_time: 18m
         alertname: MailClusterDatabaseDistant
@@ -359,3 +367,46 @@ tests:
               summary: "A transaction in PostgreSQL has been open for more than ten minutes"
               description: "It holds back VACUUM, so deliveries get slower. Run `mailcluster doctor` to see its session."
       - { eval_time: 30m, alertname: MailClusterDatabaseTransactionOpen, exp_alerts: [] }
+  - name: states that need a person last without any client
+    interval: 1m
+    input_series:
+      - { series: 'mailcluster_objects_unclaimed{instance="node1:8080"}', values: "0x4 1x120" }
+      - { series: 'mailcluster_store_commits_lost{instance="node1:8080"}', values: "0x4 1x120" }
+      - { series: 'mailcluster_store_unwritable{instance="node1:8080"}', values: "0x4 1x120" }
+      - { series: 'mailcluster_cluster_region_failed{instance="node1:8080"}', values: "0x4 1x120" }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: MailClusterCommitsLost, exp_alerts: [] }
+      - eval_time: 2h
+        alertname: MailClusterCommitsLost
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: "node1:8080" }
+            exp_annotations:
+              summary: "The database has lost commits, and node1:8080 has stopped writing"
+              description: Acknowledged mail or changes are missing, and the host serves nobody. Put the right database back, or accept the restore.
+              runbook_url: docs/backup.md#accept-a-restored-store
+      - { eval_time: 6m, alertname: MailClusterDatabaseUnwritable, exp_alerts: [] }
+      - eval_time: 2h
+        alertname: MailClusterDatabaseUnwritable
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: "node1:8080" }
+            exp_annotations:
+              summary: "node1:8080 has had no writable database for two minutes"
+              description: The primary is down, read-only or full, or it lacks its synchronous standby. The node resumes by itself when that ends.
+              runbook_url: docs/troubleshooting.md#the-database-accepts-no-writes
+      - { eval_time: 6m, alertname: MailClusterRegionFailed, exp_alerts: [] }
+      - eval_time: 2h
+        alertname: MailClusterRegionFailed
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: "node1:8080" }
+            exp_annotations:
+              summary: "The shard region of node1:8080 has stopped"
+              description: The node cannot reach any mailbox, and no liveness probe has restarted it. Restart it.
+              runbook_url: docs/troubleshooting.md#the-liveness-probe-fails
+      - eval_time: 2h
+        alertname: MailClusterBucketUnclaimed
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: The database does not own its bucket
+              description: "It is a restored or moved copy, so new bodies fill the database. Run `mailcluster store claim`, unless this is a trial restore."
+              runbook_url: docs/object-storage.md#when-the-object-store-fails

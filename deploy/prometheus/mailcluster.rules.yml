@@ -1,4 +1,5 @@
 # Alerting rules. Each description says what the alert means and what to check. promtool tests them with mailcluster.rules.test.yml.
+# A runbook_url is relative to the source tree, or to /usr/share/doc/mailcluster. Prefix it with the URL of your copy.
 groups:
   - name: mailcluster
     rules:
@@ -19,6 +20,7 @@ groups:
         annotations:
           summary: Fewer than two nodes are responding
           description: The mail service is down, or will go down with the next node failure or update.
+          runbook_url: docs/troubleshooting.md#the-node-does-not-start
       - alert: MailClusterCertificateEnds
         expr: min by (file) (mailcluster_tls_certificate_expiry_seconds) - time() < 7 * 86400
         for: 1h
@@ -38,7 +40,31 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} cannot write to the database"
-          description: Senders get a 451 reply and will retry. No acknowledged mail is lost. Check /health/ready and PostgreSQL.
+          description: Senders get a 451 reply and will retry. Check /health/ready and PostgreSQL.
+          runbook_url: docs/troubleshooting.md#the-database-accepts-no-writes
+      - alert: MailClusterCommitsLost
+        expr: mailcluster_store_commits_lost == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "The database has lost commits, and {{ $labels.instance }} has stopped writing"
+          description: Acknowledged mail or changes are missing, and the host serves nobody. Put the right database back, or accept the restore.
+          runbook_url: docs/backup.md#accept-a-restored-store
+      - alert: MailClusterDatabaseUnwritable
+        expr: mailcluster_store_unwritable == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has had no writable database for two minutes"
+          description: The primary is down, read-only or full, or it lacks its synchronous standby. The node resumes by itself when that ends.
+          runbook_url: docs/troubleshooting.md#the-database-accepts-no-writes
+      - alert: MailClusterRegionFailed
+        expr: mailcluster_cluster_region_failed == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "The shard region of {{ $labels.instance }} has stopped"
+          description: The node cannot reach any mailbox, and no liveness probe has restarted it. Restart it.
+          runbook_url: docs/troubleshooting.md#the-liveness-probe-fails
       - alert: MailClusterCommitsSlow
         expr: >-
           histogram_quantile(0.99, sum by (le, instance) (rate(mailcluster_store_commit_duration_seconds_bucket[5m]))) > 1
@@ -54,6 +80,7 @@ groups:
         annotations:
           summary: "PostgreSQL refuses the login of {{ $labels.instance }}"
           description: "The node works only while its open connections last. Update the password file, or change Store.ConnectionString and reload."
+          runbook_url: docs/deployment.md#change-the-database-password
       - alert: MailClusterDatabaseDistant
         expr: mailcluster_store_round_trip_seconds > 0.05
         for: 15m
@@ -109,6 +136,7 @@ groups:
         annotations:
           summary: "{{ $value }} messages are queued, and no remote server has accepted any for an hour"
           description: "Run `mailcluster queue why` to see the replies of remote servers. Outbound port 25 may be blocked, DNS may be down, or your IP address may be on a blocklist."
+          runbook_url: docs/troubleshooting.md#mail-stays-in-the-queue
       - alert: MailClusterPerhapsSentTwice
         expr: sum by (instance) (increase(mailcluster_outbound_perhaps_twice_total[15m])) > 0
         labels: { severity: warning }
@@ -166,6 +194,7 @@ groups:
         annotations:
           summary: Some mailboxes have had no owning node for a minute
           description: "No node is taking over the shards of a dead node. Run `mailcluster cluster status` and check PostgreSQL."
+          runbook_url: docs/cluster.md#what-happens-when-something-fails
       - alert: MailClusterLeaseRenewalsFail
         expr: increase(mailcluster_cluster_lease_renewals_total{outcome!="renewed"}[5m]) > 3
         labels: { severity: warning }
@@ -204,6 +233,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write to the object store"
           description: "New bodies go into the database, which now grows about ten times as fast. No mail is refused. Run `mailcluster store status` to see the error."
+      - alert: MailClusterBucketUnclaimed
+        expr: max(mailcluster_objects_unclaimed) == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The database does not own its bucket
+          description: "It is a restored or moved copy, so new bodies fill the database. Run `mailcluster store claim`, unless this is a trial restore."
+          runbook_url: docs/object-storage.md#when-the-object-store-fails
       - alert: MailClusterObjectsUnreadable
         expr: sum by (instance) (rate(mailcluster_objects_read_failures_total{reason="unavailable"}[5m])) > 0
         for: 5m
@@ -211,6 +248,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot read from the object store"
           description: "Clients get temporary errors for large messages that are not cached. Run `mailcluster store status`, and check the S3 server and the credentials."
+          runbook_url: docs/object-storage.md#when-the-object-store-fails
       - alert: MailClusterObjectsLost
         expr: >-
           sum by (reason) (increase(mailcluster_objects_read_failures_total{reason=~"missing|damaged"}[1h])) > 0
@@ -218,6 +256,7 @@ groups:
         annotations:
           summary: "The object of a stored message is {{ $labels.reason }}"
           description: "The message cannot be read. Run `mailcluster store audit`, and restore the objects that it lists from the bucket's backup."
+          runbook_url: docs/object-storage.md#lost-messages
       - alert: MailClusterObjectStoreSlow
         expr: >-
           histogram_quantile(0.9, sum by (le, instance) (rate(mailcluster_objects_request_duration_seconds_bucket[10m]))) > 2

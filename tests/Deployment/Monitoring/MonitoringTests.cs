@@ -12,9 +12,11 @@ public sealed partial class MonitoringTests
     private static readonly JsonObject Dashboard =
         JsonNode.Parse(Repository.Read("deploy/grafana/dashboards/mailcluster.json"))!.AsObject();
 
-    private static IEnumerable<string> AlertExpressions => YamlText.Document(Repository
+    private static IEnumerable<JsonNode> Alerts => YamlText.Document(Repository
         .Read($"{Folder}/mailcluster.rules.yml"))
-        ["groups"].Items().SelectMany(group => group["rules"].Items()).Select(rule => rule["expr"].Text());
+        ["groups"].Items().SelectMany(group => group["rules"].Items());
+
+    private static IEnumerable<string> AlertExpressions => Alerts.Select(rule => rule["expr"].Text());
 
     private static IEnumerable<JsonObject> Panels =>
         Dashboard["panels"].Items().Select(panel => panel.AsObject()).Where(panel => panel["type"].Text() != "row");
@@ -57,6 +59,19 @@ public sealed partial class MonitoringTests
         finally
         {
             File.Delete(file);
+        }
+    }
+
+    [Fact]
+    public void Every_critical_alert_links_to_a_heading_of_the_manual()
+    {
+        var critical = Alerts.Where(alert => alert["labels"]!["severity"].Text() == "critical").ToList();
+
+        Assert.NotEmpty(critical);
+        foreach (var alert in critical)
+        {
+            var link = alert["annotations"]!["runbook_url"].Text().Split('#');
+            Assert.Matches($"(?im)^#+ {link[1].Replace('-', ' ')}$", Repository.Read(link[0]));
         }
     }
 
