@@ -45,7 +45,8 @@ internal sealed class NodeCluster : IDisposable
     /// <summary>Raised when the last of the starting nodes is ready, or has failed.</summary>
     public event Action? Started;
 
-    public PostgresServer Database { get; }
+    /// <summary>The primary. A test that sets another one disposes of the old one.</summary>
+    public PostgresServer Database { get; set; }
 
     /// <summary>The standby database, or null if the cluster was started without one.</summary>
     public PostgresServer? Standby { get; }

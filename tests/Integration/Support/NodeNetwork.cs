@@ -115,6 +115,22 @@ internal sealed class NodeNetwork : IDisposable
     /// <inheritdoc cref="CutFromPeers"/>
     public void CutFromDatabase(int node) => Hide(node, Database);
 
+    /// <summary>
+    /// Loses all packets from the nodes to a port, or ends that. Unlike a cut, it gives the sender no error: they go
+    /// to a router that does not exist.
+    /// </summary>
+    public void SetSilent(int port, bool isSilent)
+    {
+        string router = _net + "253";
+        for (int node = 1; node <= _nodes; node++)
+        {
+            string space = NamespaceOf(node);
+            Ip("-n", space, "neigh", "replace", router, "lladdr", "02:00:00:00:00:fd", "dev", "eth0");
+            Ip("-n", space, "route", "replace", "default", "via", router, "table", "7");
+            Ip("-n", space, "rule", isSilent ? "add" : "del", "dport", $"{port}", "table", "7");
+        }
+    }
+
     public void Heal(int node)
     {
         foreach (string line in Ip("-n", NamespaceOf(node), "route", "show", "type", "blackhole").Split('\n'))
