@@ -112,7 +112,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
         {
             try
             {
-                _connection = await ConnectAsync(mayAdopt: true).ConfigureAwait(false);
+                _connection = await ConnectAsync(isRenewal: false).ConfigureAwait(false);
                 await BeatAsync(_connection).ConfigureAwait(false);
                 pause = PauseMin;
                 Listening();
@@ -150,13 +150,13 @@ internal sealed class ChangeFeed : IAsyncDisposable
         connection?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     /// <summary>Returns a connection that listens.</summary>
-    /// <param name="mayAdopt">If true, a read connection is taken over when a new one is refused.</param>
-    private async Task<NpgsqlConnection> ConnectAsync(bool mayAdopt)
+    /// <param name="isRenewal">If true, the attempt is short: nobody reads the old connection meanwhile.</param>
+    private async Task<NpgsqlConnection> ConnectAsync(bool isRenewal)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        timeout.CancelAfter(_options.Silence * 2);
+        timeout.CancelAfter(isRenewal ? ConnectionAges.PromptLogin : _options.Silence * 2);
         var source = Volatile.Read(ref _source);
-        var opening = mayAdopt ? source.OpenAsync(timeout.Token) : source.OpenNewAsync(timeout.Token);
+        var opening = isRenewal ? source.OpenNewAsync(timeout.Token) : source.OpenAsync(timeout.Token);
         var connection = await opening.ConfigureAwait(false);
         try
         {
@@ -196,7 +196,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
     /// </summary>
     private async Task<bool> TryRenewAsync()
     {
-        var connecting = ConnectAsync(mayAdopt: false);
+        var connecting = ConnectAsync(isRenewal: true);
         await ((Task)connecting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (connecting.IsCompletedSuccessfully)
         {

@@ -6,6 +6,8 @@ namespace MailCluster.Storage.Postgres;
 /// </summary>
 internal sealed class ConnectionAges(TimeSpan lifetime)
 {
+    public static readonly TimeSpan PromptLogin = TimeSpan.FromSeconds(3);
+
     private long _lastExpiry = Now;
 
     /// <summary>Raised when <see cref="IsTooOld"/> may have become true. A handler must not block.</summary>

@@ -10,7 +10,6 @@ internal sealed class DatabaseProbe(PostgresDatabase database, ReadPool pool, Ti
 {
     private const int RoundTrips = 3;
     private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan s_promptLogin = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan s_measureInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan s_loginInterval = TimeSpan.FromMinutes(1);
 
@@ -76,7 +75,7 @@ internal sealed class DatabaseProbe(PostgresDatabase database, ReadPool pool, Ti
             var started = time.GetTimestamp();
             await pool.Connections.RenewAsync(database.ConnectionLifetime, cancellationToken).ConfigureAwait(false);
             _renewed = time.GetTimestamp();
-            if (time.GetElapsedTime(started) < s_promptLogin)
+            if (time.GetElapsedTime(started) < ConnectionAges.PromptLogin)
             {
                 database.Ages.Expire();
             }

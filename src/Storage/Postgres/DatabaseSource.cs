@@ -65,10 +65,12 @@ internal sealed class DatabaseSource(
 
     private async Task<NpgsqlConnection> ConnectAsync(int server)
     {
-        var attempt = database.Login.OpenAsync(servers[server], CancellationToken.None).AsTask();
-        if (database.AddressOf(server) is { } address
-            && await NetworkReturn.PrecedesAsync(attempt, address, database.Primary).ConfigureAwait(false))
+        using var replaced = new CancellationTokenSource();
+        var attempt = database.Login.OpenAsync(servers[server], replaced.Token).AsTask();
+        var address = database.AddressOf(server);
+        if (await NetworkReturn.PrecedesAsync(attempt, address, database.Primary).ConfigureAwait(false))
         {
+            await replaced.CancelAsync().ConfigureAwait(false);
             _ = LeaveAsync(attempt);
             return await database.Login.OpenAsync(servers[server], CancellationToken.None).ConfigureAwait(false);
         }

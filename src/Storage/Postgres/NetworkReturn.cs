@@ -1,5 +1,5 @@
-using System.Globalization;
 using System.Net.Sockets;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Storage.Postgres;
 
@@ -12,9 +12,14 @@ internal static class NetworkReturn
     private static readonly TimeSpan s_interval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Returns true if the attempt should be replaced by a new one.</summary>
-    /// <param name="server">The host and port.</param>
+    /// <param name="server">The host and port. Nothing is done for a Unix socket.</param>
     public static async Task<bool> PrecedesAsync(Task attempt, string server, PrimaryServer primary)
     {
+        if (!HostAndPort.TryParse(server, out var host, out var port))
+        {
+            return false;
+        }
+
         while (!attempt.IsCompleted && !primary.IsSilent)
         {
             await attempt.WaitAsync(s_interval).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -23,7 +28,7 @@ internal static class NetworkReturn
         var wasSilent = false;
         while (!attempt.IsCompleted)
         {
-            var probe = AnswersAsync(server);
+            var probe = AnswersAsync(host, port);
             if (await Task.WhenAny(attempt, probe).ConfigureAwait(false) == probe && await probe.ConfigureAwait(false))
             {
                 return wasSilent;
@@ -36,11 +41,8 @@ internal static class NetworkReturn
     }
 
     /// <summary>Opens and closes a TCP connection, which PostgreSQL does not log. A refusal is an answer too.</summary>
-    private static async Task<bool> AnswersAsync(string server)
+    private static async Task<bool> AnswersAsync(string host, int port)
     {
-        var colon = server.LastIndexOf(':');
-        var host = server[..colon].Trim('[', ']');
-        var port = int.Parse(server.AsSpan(colon + 1), CultureInfo.InvariantCulture);
         using var timeout = new CancellationTokenSource(s_interval);
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
         Task connecting = socket.ConnectAsync(host, port, timeout.Token).AsTask();

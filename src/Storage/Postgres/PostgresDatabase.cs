@@ -154,8 +154,8 @@ public sealed class PostgresDatabase
         return new([.. _servers.Select(server => Connect(server, settings, held))], _search, held, this);
     }
 
-    /// <summary>Returns the host and port of the server with this index, or null for a Unix socket.</summary>
-    internal string? AddressOf(int server) => IsSocketDirectory(_servers[server]) ? null : _servers[server];
+    /// <summary>Returns the host and port, or the socket directory, of the server with this index.</summary>
+    internal string AddressOf(int server) => _servers[server];
 
     private NpgsqlDataSource Connect(
         string server, NpgsqlConnectionStringBuilder settings, SessionSettings session)
@@ -236,10 +236,13 @@ public sealed class PostgresDatabase
     private static ImmutableArray<string> ServersOf(NpgsqlConnectionStringBuilder connection) =>
     [
         .. connection.Host!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            .Select(static host => IsBareIPv6(host) ? $"[{host}]" : host)
             .Select(host => host.LastIndexOf(':') > host.LastIndexOf(']') || IsSocketDirectory(host)
                 ? host
                 : string.Create(CultureInfo.InvariantCulture, $"{host}:{connection.Port}")),
     ];
+
+    private static bool IsBareIPv6(string host) => host[0] != '[' && Uri.CheckHostName(host) == UriHostNameType.IPv6;
 
     /// <summary>True for a path or an abstract socket name. Unix sockets reject TCP options.</summary>
     private static bool IsSocketDirectory(string host) => host is ['/' or '@', ..];
