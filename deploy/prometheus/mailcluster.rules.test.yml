@@ -408,5 +408,5 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: The database does not own its bucket
-              description: "It is a restored or moved copy, so new bodies fill the database. Run `mailcluster store claim`, unless this is a trial restore."
+              description: "New bodies fill the database. Run `mailcluster store status` for the reason. A restored or moved database needs `mailcluster store claim`."
               runbook_url: docs/object-storage.md#when-the-object-store-fails

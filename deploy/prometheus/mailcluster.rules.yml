@@ -239,7 +239,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The database does not own its bucket
-          description: "It is a restored or moved copy, so new bodies fill the database. Run `mailcluster store claim`, unless this is a trial restore."
+          description: "New bodies fill the database. Run `mailcluster store status` for the reason. A restored or moved database needs `mailcluster store claim`."
           runbook_url: docs/object-storage.md#when-the-object-store-fails
       - alert: MailClusterObjectsUnreadable
         expr: sum by (instance) (rate(mailcluster_objects_read_failures_total{reason="unavailable"}[5m])) > 0

@@ -127,17 +127,23 @@ internal sealed class BodyStorage : IDisposable
     /// <summary>Finds out whether the object store works and belongs to this database.</summary>
     public async Task CheckAsync(CancellationToken cancellationToken)
     {
+        if (Bucket is null)
+        {
+            return;
+        }
+
         try
         {
-            Bucket?.State.Report(
-                await Bucket.Ownership.RenewAsync(Bucket.Options.ReadOnly, cancellationToken).ConfigureAwait(false),
-                hasBacklog: Bucket.State.Problem is not null
-                    && await Unmoved.CountAsync(cancellationToken).ConfigureAwait(false) > 0);
-            _metrics.Unclaimed = Bucket is { Options.ReadOnly: false, Ownership.IsCopy: true } ? 1 : 0;
+            var isReadOnly = Bucket.Options.ReadOnly;
+            var problem = await Bucket.Ownership.RenewAsync(isReadOnly, cancellationToken).ConfigureAwait(false);
+            var hasBacklog = Bucket.State.Problem is not null
+                && await Unmoved.CountAsync(cancellationToken).ConfigureAwait(false) > 0;
+            _metrics.Unclaimed = problem is null || isReadOnly ? 0 : 1;
+            Bucket.State.Report(problem, hasBacklog);
         }
         catch (ObjectStoreException failure)
         {
-            Bucket!.State.Report(failure.Message);
+            Bucket.State.Report(failure.Message);
         }
     }
 
