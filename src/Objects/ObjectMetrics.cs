@@ -42,7 +42,7 @@ internal sealed class ObjectMetrics
         Moved = meter.CreateCounter<long>(
             "mailcluster.objects.moved", "{body}", "Stored bodies that were moved, sealed or unsealed.");
         Observe("writable", null, () => Writable, "1 while this node can write to the object store, otherwise 0.");
-        Observe("unclaimed", null, () => Unclaimed, "1 while another database owns the bucket. See \"store claim\".");
+        Observe("unclaimed", null, () => Unclaimed, "1 while this database does not own its bucket.");
         Observe("unmoved", "{body}", () => Unmoved, "Bodies in the database that wait to become objects.");
         Observe(
             "awaiting.deletion", "{object}", () => AwaitingDeletion,

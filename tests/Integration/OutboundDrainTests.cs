@@ -30,6 +30,7 @@ public sealed class OutboundDrainTests
 
             node.Terminate();
             Until.True(() => node.Log.Contains(AwaitsReplies, StringComparison.Ordinal), "the drain waits");
+            Tool.Run("curl", "-sSf", $"{node.Http}health/ready");
             node.Deliver(2, Text);
             Assert.Single(node.Mailbox(2));
             reply.SetResult(null);

@@ -30,6 +30,7 @@ internal sealed class EdgeDrain(
 
     private readonly CancellationTokenSource _stopWaiting = new();
     private readonly List<PosixSignalRegistration> _signals = [];
+    private volatile bool _isStopping;
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -39,7 +40,7 @@ internal sealed class EdgeDrain(
         {
             _signals.Add(PosixSignalRegistration.Create(signal, _ =>
             {
-                if (status.IsStopping)
+                if (_isStopping)
                 {
                     _stopWaiting.Cancel();
                 }
@@ -54,7 +55,7 @@ internal sealed class EdgeDrain(
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
         var outbound = status.IsServing ? services.GetRequiredService<OutboundMail>() : null;
-        status.AnnounceStop();
+        _isStopping = true;
         var started = time.GetTimestamp();
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stopWaiting.Token);
         var longest = options.Node.DrainTimeout > LastLines ? options.Node.DrainTimeout : LastLines;

@@ -16,11 +16,7 @@ internal sealed class NodeStatus(
     Storage.Bodies.ObjectStoreState? objects = null, TrialRestore? trial = null)
 {
     private volatile bool _isServing;
-    private volatile bool _isStopping;
     private volatile bool _isDraining;
-
-    /// <summary>True from the signal on. New clients are refused only when the node is also draining.</summary>
-    public bool IsStopping => _isStopping || _isDraining;
 
     public bool IsDraining => _isDraining;
 
@@ -36,7 +32,7 @@ internal sealed class NodeStatus(
         get
         {
             var reasons = new List<string>();
-            if (IsStopping)
+            if (_isDraining)
             {
                 reasons.Add("the node is draining");
             }
@@ -111,8 +107,6 @@ internal sealed class NodeStatus(
     internal event Action? DrainStarted;
 
     public void Serve() => _isServing = true;
-
-    public void AnnounceStop() => _isStopping = true;
 
     public void Drain()
     {

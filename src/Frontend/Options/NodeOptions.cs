@@ -32,7 +32,7 @@ public sealed record NodeOptions(string Name, string DataDirectory, string? Adve
             reader.Duration("DrainTimeout", TimeSpan.FromMinutes(11), TimeSpan.Zero, TimeSpan.FromDays(1),
                 "How long a node that is shutting down waits for sessions to finish, and for remote servers to "
                 + "confirm outbound mail. The default is one minute more than the longest default ConnectionTimeout, "
-                + "so that no SMTP transaction is interrupted."));
+                + "so that no SMTP transaction that is open at the signal is interrupted."));
     }
 
     private static readonly System.Buffers.SearchValues<char> NameCharacters =
