@@ -243,7 +243,8 @@ public sealed class PostgresServer : IDisposable
         Reload();
         const string IsReplicated = """
             SELECT current_setting('default_transaction_read_only') = 'on' AND flush_lsn >= pg_current_wal_lsn()
-                AND NOT EXISTS (SELECT FROM pg_stat_activity WHERE backend_xid IS NOT NULL)
+                AND NOT EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'client backend'
+                    AND (backend_xid IS NOT NULL OR xact_start < pg_conf_load_time() + interval '0.2 s'))
             FROM pg_stat_replication
             """;
         using var limit = new CancellationTokenSource(s_timeout);

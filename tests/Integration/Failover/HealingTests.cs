@@ -20,8 +20,6 @@ public sealed partial class HealingTests(ITestOutputHelper output) : IDisposable
 {
     private const int LedgerUsers = 12;
     private const int ProbedUsers = 18;
-    private const int Outages = 3;
-    private const int OutageSeconds = 20;
 
     private readonly int[] _ports = [FreePort.Reserve(), FreePort.Reserve(), FreePort.Reserve()];
     private readonly List<PostgresServer> _servers = [];
@@ -81,6 +79,8 @@ public sealed partial class HealingTests(ITestOutputHelper output) : IDisposable
         settings.Root["Store"]!["ConnectionString"] = connection.ConnectionString;
         settings.Gateway["MessageRateLimit"] = 60_000;
         settings.Pop3.Remove("MaxConnectionsPerUser");
+        settings.BackPressure.Remove("MaxTurnDelay");
+        settings.BackPressure.Remove("MaxCommitDelay");
         settings.HasOwnProcess = true;
     }
 
@@ -115,21 +115,20 @@ public sealed partial class HealingTests(ITestOutputHelper output) : IDisposable
     private async Task InterruptNetworkAsync()
     {
         List<TimeSpan> waits = [];
-        for (int outage = 0; outage < Outages; outage++)
+        foreach (Func<Task> outage in (Func<Task>[])[TwentySecondsAsync, TwentySecondsAsync, UntilSessionsEndAsync])
         {
             _load.Run(100);
-            object? began = _cluster.Execute("SELECT now()::text");
-            await WhileSilentAsync(
-                _cluster.Database, () => _cluster.Database.ExecuteAsync($"SELECT pg_sleep({OutageSeconds})"));
+            await WhileSilentAsync(_cluster.Database, outage);
             waits.Add(await WaitProbe.MeasureAsync(Nodes, Users));
-            string abandoned = "SELECT application_name FROM pg_stat_activity "
-                + $"WHERE usename = '{PostgresServer.User}' AND backend_start < '{began}'";
-            Until.True(
-                () => _cluster.Execute(abandoned) is null, "the server has ended the abandoned sessions",
-                TimeSpan.FromSeconds(60 - OutageSeconds));
         }
 
-        Record($"The database's network is down for {OutageSeconds} s (worst of {Outages})", waits.Max(), null);
+        Record("The database's network is down for 20 s or more (worst of three)", waits.Max(), null);
+
+        Task TwentySecondsAsync() => _cluster.Database.ExecuteAsync("SELECT pg_sleep(20)");
+
+        Task UntilSessionsEndAsync() => Task.Run(() => Until.True(
+            () => _cluster.Execute($"SELECT pid FROM pg_stat_activity WHERE usename = '{PostgresServer.User}'") is null,
+            "the server has ended the abandoned sessions", TimeSpan.FromMinutes(1)));
     }
 
     /// <summary>Fails the node that counts the clients' address, so that every client depends on it.</summary>
@@ -151,6 +150,10 @@ public sealed partial class HealingTests(ITestOutputHelper output) : IDisposable
         if (!restarts)
         {
             await Task.WhenAll(own, others);
+        }
+
+        if (!_cluster[victim].HasExited)
+        {
             _cluster.Kill(victim);
         }
 
