@@ -39,7 +39,7 @@ internal sealed class BodyRows(ISqlEngine engine, bool isSqlite)
         session.NumberAsync("SELECT has_sealed FROM body_store");
 
     /// <summary>Records that bodies may be sealed. It must be committed before the first one is.</summary>
-    public Task MarkSealedAsync(CancellationToken cancellationToken) => engine.WriteBookkeepingAsync(
+    public Task MarkSealedAsync(CancellationToken cancellationToken) => engine.WriteAsync(
         static session => session.RunAsync("UPDATE body_store SET has_sealed = 1 WHERE has_sealed = 0"),
         cancellationToken);
 
@@ -106,7 +106,7 @@ internal sealed class BodyRows(ISqlEngine engine, bool isSqlite)
         "SELECT octets FROM sealed_frame WHERE name = $1 AND sequence = $2", static row => row.Octets(0), name, frame);
 
     public Task InsertFrameAsync(string name, int frame, byte[] octets, CancellationToken cancellationToken) =>
-        engine.WriteBookkeepingAsync(
+        engine.WriteAsync(
             session => session.RunAsync(
                 "INSERT INTO sealed_frame (name, sequence, octets) SELECT name, $2, $3 FROM loose_object "
                 + "WHERE name = $1 AND state = 0",
@@ -116,7 +116,7 @@ internal sealed class BodyRows(ISqlEngine engine, bool isSqlite)
     /// <summary>Adds a plain chunk to a body that is still sealed, whose readers ignore it.</summary>
     /// <returns>False if the body has been changed or deleted.</returns>
     public Task<bool> InsertChunkAsync(BodyForm body, int sequence, byte[] octets, CancellationToken stop) =>
-        engine.WriteBookkeepingAsync(
+        engine.WriteAsync(
             async session =>
             {
                 if (!await LockAsync(session, body).ConfigureAwait(false))

@@ -120,7 +120,7 @@ internal sealed class FrameWriter(BodyRows rows, BodyKeys keys, ObjectCache file
 
     private Task<int> BeginAsync(
         string name, Func<ISqlSession, string, ValueTask<int>>? alongside, CancellationToken cancellationToken) =>
-        rows.Engine.WriteBookkeepingAsync(
+        rows.Engine.WriteAsync(
             async session => await LooseObjects.BeginAsync(session, name, time.GetUtcNow()).ConfigureAwait(false)
                 + (alongside is null ? 0 : await alongside(session, name).ConfigureAwait(false)),
             cancellationToken);

@@ -37,8 +37,7 @@ internal sealed class StagedSealer(
             var whole = new byte[body.Octets];
             await read(0, whole).ConfigureAwait(false);
             var descriptor = SealedBody.SealWhole(body.Id, whole, writer.Keys);
-            _ = await engine.WriteBookkeepingAsync(
-                session => StageAsync(session, body, descriptor, ""), CancellationToken.None)
+            _ = await engine.WriteAsync(session => StageAsync(session, body, descriptor, ""), CancellationToken.None)
                 .ConfigureAwait(false);
             return true;
         }
@@ -91,7 +90,7 @@ internal sealed class StagedSealer(
         }
         catch (ObjectStoreException)
         {
-            _ = await engine.WriteBookkeepingAsync(
+            _ = await engine.WriteAsync(
                 session => session.RunAsync("DELETE FROM staged WHERE body = $1", body.Id), CancellationToken.None)
                 .ConfigureAwait(false);
         }
