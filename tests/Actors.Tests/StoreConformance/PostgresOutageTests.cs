@@ -49,7 +49,9 @@ public sealed class PostgresOutageTests
         await store.AddUserAsync();
         var isNoticed = false;
         store.Directory.Changed += _ => isNoticed = true;
-        proxy.Lose("COMMIT\0"u8.ToArray(), ProxyLoss.Answer);
+
+        // The commit's statements may be prepared, so it is recognized by a parameter: the lane of its token.
+        proxy.Lose([0, 0, 0, 4, 0, 0, ChangeTokens.FirstLane / 256, ChangeTokens.FirstLane % 256], ProxyLoss.Answer);
 
         await Assert.ThrowsAsync<StoreUnavailableException>(() => store.Directory.SetSuspendedAsync(
             "alice", "example.test", true, TestContext.Current.CancellationToken));
