@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.Dns;
@@ -16,6 +17,7 @@ public sealed class StsPolicies(
 
     /// <summary>The fetches in progress, at most one per domain. Concurrent route lookups bound their number.</summary>
     private readonly Dictionary<string, Task<StsPolicy?>> _fetches = [];
+    private readonly ConcurrentDictionary<string, Task> _prefetches = [];
 
     /// <returns>Null if the domain has no policy.</returns>
     /// <exception cref="StoreUnavailableException">
@@ -25,6 +27,12 @@ public sealed class StsPolicies(
     {
         var texts = await dns.TextsAsync("_mta-sts." + domain, cancellationToken);
         var id = StsPolicy.IdOf(texts.Records);
+        if (_prefetches.TryGetValue(domain, out var prefetch))
+        {
+            // A transfer can overtake its prefetch, and would then read the store a second time.
+            await prefetch.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         var known = _kept.TryGet(domain, out var cached) ? cached : await LoadAsync(domain, cancellationToken);
         Task<StsPolicy?>? fetch;
         lock (_fetches)
@@ -46,8 +54,18 @@ public sealed class StsPolicies(
         return await fetch.WaitAsync(cancellationToken);
     }
 
-    internal Task PrefetchAsync(string domain) =>
-        _kept.TryGet(domain, out _) ? Task.CompletedTask : LoadAsync(domain, CancellationToken.None).AsTask();
+    internal async Task PrefetchAsync(string domain)
+    {
+        if (_kept.TryGet(domain, out _))
+        {
+            return;
+        }
+
+        Task loading = LoadAsync(domain, CancellationToken.None).AsTask();
+        _prefetches[domain] = loading;
+        await loading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _ = _prefetches.TryRemove(domain, out _);
+    }
 
     /// <summary>
     /// Loads a policy from the store. A miss is cached too, so that not every message queries the store.

@@ -10,8 +10,17 @@ internal sealed class SavedPolicies : IStsPolicyStore
 
     public bool IsUnavailable { get; set; }
 
-    public ValueTask<StoredStsPolicy?> FindAsync(string domain, CancellationToken cancellationToken) =>
-        IsUnavailable ? throw new StoreUnavailableException("Away.") : new(_policies.GetValueOrDefault(domain));
+    /// <summary>Reads wait for this task.</summary>
+    public Task Delay { get; set; } = Task.CompletedTask;
+
+    public int Reads { get; set; }
+
+    public async ValueTask<StoredStsPolicy?> FindAsync(string domain, CancellationToken cancellationToken)
+    {
+        Reads++;
+        await Delay;
+        return IsUnavailable ? throw new StoreUnavailableException("Away.") : _policies.GetValueOrDefault(domain);
+    }
 
     public Task SaveAsync(StoredStsPolicy policy, int policiesMax, CancellationToken cancellationToken)
     {

@@ -45,6 +45,24 @@ public sealed class StsPoliciesTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_lookup_that_overtakes_the_prefetch_does_not_read_the_store_again()
+    {
+        // This caches the answer from DNS, so that the next lookup reaches the store at once.
+        _store.IsUnavailable = true;
+        await Assert.ThrowsAsync<StoreUnavailableException>(FindAsync);
+        var answer = new TaskCompletionSource();
+        _store.IsUnavailable = false;
+        _store.Delay = answer.Task;
+        _store.Reads = 0;
+
+        var both = Task.WhenAll(_policies.PrefetchAsync("example.test"), FindAsync());
+        answer.SetResult();
+        await both;
+
+        Assert.Equal(1, _store.Reads);
+    }
+
+    [Fact]
     public async Task A_policy_is_renewed_after_a_day_although_its_id_is_the_same()
     {
         _texts.Text = Policy("a.test");
