@@ -1,6 +1,6 @@
 namespace MailCluster.Actors.Limits;
 
-/// <summary>What a limit check does if the node that counts the limit does not answer (decision 17).</summary>
+/// <summary>Selects how a limit is checked if the node that counts it does not answer (decision 17).</summary>
 internal enum OwnerFallback
 {
     /// <summary>It waits for a takeover, so that the limit is never exceeded.</summary>

@@ -29,7 +29,8 @@ internal static class NetworkReturn
         while (!attempt.IsCompleted)
         {
             var probe = AnswersAsync(host, port);
-            if (await Task.WhenAny(attempt, probe).ConfigureAwait(false) == probe && await probe.ConfigureAwait(false))
+            var first = await Task.WhenAny(attempt, probe).ConfigureAwait(false);
+            if (first == probe && await probe.ConfigureAwait(false))
             {
                 return wasSilent;
             }

@@ -46,7 +46,7 @@ internal sealed class PrimaryServer(ILogger log)
         {
             if (_server is not null && _server != server)
             {
-                Abandon("another server process accepts the writes");
+                Abandon("the primary has restarted or was replaced");
             }
 
             _server = server;
