@@ -31,43 +31,47 @@ internal sealed class AccountBatch
     /// <summary>The queries with column types form one statement. The others are not needed every time.</summary>
     public SqlLookup[] Lookups =>
     [
-        new CombinedLookup([.. _lookups.Where(static lookup => lookup.Columns.Length > 0)]),
-        .. _lookups.Where(static lookup => lookup.Columns.Length == 0),
+        new CombinedLookup([.. _lookups.Where(static lookup => !lookup.Types.IsEmpty)]),
+        .. _lookups.Where(static lookup => lookup.Types.IsEmpty),
     ];
 
     /// <summary>Replaces the parameters $1, $2 and so on with expressions.</summary>
     public static string Bind(string sql, params string[] expressions) => expressions.Index().Aggregate(
         sql, static (text, each) => text.Replace($"${each.Index + 1}", each.Item, StringComparison.Ordinal));
 
-    /// <param name="columns">As in <see cref="SqlLookup.Columns"/>, or empty for a statement of its own.</param>
-    public SqlLookup<T> Add<T>(string sql, string columns, Func<ISqlRow, T> read, params object?[] values)
+    /// <summary>Marks a query to run as a statement of its own.</summary>
+    public static SqlQuery<T> Separate<T>(SqlQuery<T> query) => query with { Types = [] };
+
+    public SqlLookup<T> Add<T>(SqlQuery<T> query, params object?[] values)
     {
-        var lookup = new SqlLookup<T>(sql, read, values) { Columns = columns };
+        var lookup = query.Lookup(values);
         _lookups.Add(lookup);
         return lookup;
     }
 
     /// <summary>Runs a query for each name. $1 is the folded domain, and $2 the folded local part.</summary>
-    public SqlLookup<T> ForEachName<T>(string sql, string columns, Func<ISqlRow, T> read) => Add(
-        s_statements.GetOrAdd((Names, sql), static key =>
-            $"SELECT q.* {Names}CROSS JOIN LATERAL ({Bind(key.Sql, "named.domain", "named.local_part")} OFFSET 0) q"),
-        columns, read, _keys);
+    public SqlLookup<T> ForEachName<T>(SqlQuery<T> query)
+    {
+        var sql = s_statements.GetOrAdd((Names, query.Sql), static key =>
+            $"SELECT q.* {Names}CROSS JOIN LATERAL ({Bind(key.Sql, "named.domain", "named.local_part")} OFFSET 0) q");
+        return Add(query with { Sql = sql }, _keys);
+    }
 
     /// <summary>Runs a query for each account. $1 is its id, $2 its tenant, and further values begin at $3.</summary>
     /// <returns>
     /// A function that gives the rows after the batch has run. It lists accounts without rows too. An account that is
     /// being renamed may be missing from some results, which then say nothing about it.
     /// </returns>
-    public Func<Dictionary<(long Id, long Tenant), T[]>> ForEachAccount<T>(
-        string sql, string columns, Func<ISqlRow, T> read, params object[] more)
+    public Func<Dictionary<(long Id, long Tenant), T[]>> ForEachAccount<T>(SqlQuery<T> query, params object[] more)
     {
-        var lookup = Add(
-            s_statements.GetOrAdd((_accounts, sql), static key =>
-                $"SELECT wanted.id, wanted.tenant, q.* {key.From}LEFT JOIN LATERAL "
-                + $"(SELECT 1, one.* FROM ({Bind(key.Sql, "wanted.id", "wanted.tenant")}) one OFFSET 0) q ON true"),
-            columns.Length == 0 ? "" : "nnn" + columns,
-            row => (Key: (row.Number(0), row.Number(1)), Rows: row.IsNull(2) ? [] : new[] { read(new Rest(row)) }),
-            [.. _keys, .. more]);
+        var sql = s_statements.GetOrAdd((_accounts, query.Sql), static key => $"""
+            SELECT wanted.id, wanted.tenant, q.* {key.From}LEFT JOIN LATERAL
+            (SELECT 1, one.* FROM ({Bind(key.Sql, "wanted.id", "wanted.tenant")}) one OFFSET 0) q ON true
+            """);
+        var joined = new SqlQuery<((long, long) Key, T[] Rows)>(
+            sql, query.Types.IsEmpty ? [] : [SqlType.Number, SqlType.Number, SqlType.Number, .. query.Types],
+            row => ((row.Number(0), row.Number(1)), row.IsNull(2) ? [] : [query.Read(new Rest(row))]));
+        var lookup = Add(joined, [.. _keys, .. more]);
         return () => lookup.Rows.GroupBy(static row => row.Key).ToDictionary(
             static rows => rows.Key, static rows => rows.SelectMany(static row => row.Rows).ToArray());
     }

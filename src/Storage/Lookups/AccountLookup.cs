@@ -31,12 +31,9 @@ internal sealed class AccountLookup(ISqlReader engine, MailboxQuotas quotas, Laz
             Array.ConvertAll(forms, static name => name.Domain),
             Array.ConvertAll(forms, static name => name.LocalPart));
         var domains = batch.Add(
-            DirectoryReads.FindDomains, DirectoryReads.DomainTypes, DirectoryReads.Domain,
-            (object)forms.Select(static name => name.Domain).Distinct().ToArray());
-        var targets = batch.ForEachName(
-            DirectoryReads.FindAlias, DirectoryReads.AliasTypes, DirectoryReads.AliasTarget);
-        var accounts = batch.ForEachName(
-            DirectoryReads.FindAccount, DirectoryReads.AccountTypes, DirectoryReads.Account(engine.Secrets));
+            DirectoryReads.FindDomains, (object)forms.Select(static name => name.Domain).Distinct().ToArray());
+        var targets = batch.ForEachName(DirectoryReads.FindAlias);
+        var accounts = batch.ForEachName(DirectoryReads.FindAccount.With(engine.Secrets));
         var fills = use == NameUse.Directory ? [] : Array.ConvertAll(parts.Value, part => part.Join(batch, use));
         return engine.ReadByIndexAsync(
             async session =>

@@ -2,7 +2,6 @@ using System.Globalization;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
-using MailCluster.Shared;
 
 namespace MailCluster.Storage.Lookups;
 
@@ -12,23 +11,27 @@ namespace MailCluster.Storage.Lookups;
 /// </summary>
 internal sealed class MailboxPart(PreloadedMailboxes preloaded) : IAccountPart
 {
-    private const string Counters =
-        "SELECT id, tenant, last_number, modseq, is_warned::int, next_folder, next_uidvalidity, collection_octets, "
-        + "(SELECT messages FROM folder WHERE mailbox = $1 AND id = 1) FROM mailbox WHERE id = $1 "
-        + "AND NOT EXISTS (SELECT FROM unfinished_copy WHERE mailbox = $1) "
-        + $"AND NOT EXISTS ({MailboxSql.ListTakenNumbersAhead})";
+    private static readonly SqlQuery<MailboxImage> Counters = SqlQuery.Select<MailboxImage>(
+        $"""
+        FROM mailbox WHERE id = $1 AND NOT EXISTS (SELECT FROM unfinished_copy WHERE mailbox = $1)
+        AND NOT EXISTS ({MailboxSql.ListTakenNumbersAhead})
+        """,
+        static fields =>
+        {
+            var counters = MailboxSql.DeclareCounters(fields);
+            var inInbox = fields.NumberOrNull("(SELECT messages FROM folder WHERE mailbox = $1 AND id = 1)");
+            return row => counters(row) with { IsBrief = true, IsInboxListed = inInbox(row) == 0 };
+        });
 
-    private static readonly string s_folders = Limited(MailboxSql.ListFolders);
-    private static readonly string s_keywords = Limited(KeywordSql.ListNames);
+    private static readonly SqlQuery<(FolderImage Image, long LastNumber)> Folders = Limited(MailboxSql.ListFolders);
+    private static readonly SqlQuery<string> Keywords = Limited(SqlQuery.Texts(KeywordSql.ListNames));
 
     public Action Join(AccountBatch batch, NameUse use)
     {
         var keep = preloaded.BeginRead();
-        var counters = batch.ForEachAccount(Counters, "nnnnnnnnn", Read);
-        var folderRows = batch.ForEachAccount(
-            s_folders, MailboxSql.FolderTypes,
-            static row => (Image: MailboxSql.ReadFolder(row), LastNumber: row.Number(5)));
-        var keywordRows = batch.ForEachAccount(s_keywords, "t", static row => row.Text(0));
+        var counters = batch.ForEachAccount(Counters);
+        var folderRows = batch.ForEachAccount(Folders);
+        var keywordRows = batch.ForEachAccount(Keywords);
         return () =>
         {
             var (foldersOf, keywordsOf) = (folderRows(), keywordRows());
@@ -50,14 +53,6 @@ internal sealed class MailboxPart(PreloadedMailboxes preloaded) : IAccountPart
         };
     }
 
-    private static string Limited(string sql) =>
-        string.Create(CultureInfo.InvariantCulture, $"{sql} LIMIT {PreloadedMailboxes.NamesMax + 1}");
-
-    private static MailboxImage Read(ISqlRow row) => new(
-        new MailboxId(row.Number(0)), new(row.Number(1)), new(row.Number(2)), new(row.Number(3)), [], [], null, [],
-        IsWarned: row.Number(4) != 0)
-    {
-        NextFolder = new((int)row.Number(5)), NextUidValidity = new((uint)row.Number(6)),
-        CollectionOctets = row.Number(7), IsBrief = true, IsInboxListed = row.NumberOrNull(8) == 0,
-    };
+    private static SqlQuery<T> Limited<T>(SqlQuery<T> query) =>
+        query.Append(string.Create(CultureInfo.InvariantCulture, $"LIMIT {PreloadedMailboxes.NamesMax + 1}"));
 }

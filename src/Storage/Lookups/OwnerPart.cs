@@ -38,14 +38,14 @@ internal sealed class OwnerPart(OwnerCache cache, string any, string filter, Fun
     public Action Join(AccountBatch batch, NameUse use)
     {
         var (version, known) = (cache.Version, cache.CachedIsUsed);
-        var first = known is null ? batch.Add(any, "", static row => !row.IsNull(0)) : null;
-        var users = known == false ? null
-            : batch.ForEachAccount(filter, known is null ? "" : "n", static row => row.Number(0), Values());
+        var first = known is null ? batch.Add(AccountBatch.Separate(SqlQuery.NumbersOrNull(any))) : null;
+        var owners = known is null ? AccountBatch.Separate(SqlQuery.Numbers(filter)) : SqlQuery.Numbers(filter);
+        var users = known == false ? null : batch.ForEachAccount(owners, Values());
         return () =>
         {
             if (first is not null)
             {
-                cache.FillIsUsed(first.Rows is [true], version);
+                cache.FillIsUsed(first.Rows is [not null], version);
             }
 
             foreach (var ((id, tenant), found) in users?.Invoke() ?? [])

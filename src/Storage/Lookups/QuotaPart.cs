@@ -6,16 +6,17 @@ namespace MailCluster.Storage.Lookups;
 /// <summary>Reads the limits of the mailboxes and, for a recipient, the usage.</summary>
 internal sealed class QuotaPart(MailboxQuotas quotas) : IAccountPart
 {
-    private const string UsedByTenant =
-        $"SELECT {PlanSql.Octets} FROM tenant t WHERE t.id = $2 AND {PlanSql.TotalOctets} IS NOT NULL";
+    private static readonly SqlQuery<long?> UsedByMailbox = SqlQuery.NumbersOrNull(QuotaStore.UsedOctets);
+
+    private static readonly SqlQuery<long> UsedByTenant = SqlQuery.Numbers(
+        $"SELECT {PlanSql.Octets} FROM tenant t WHERE t.id = $2 AND {PlanSql.TotalOctets} IS NOT NULL");
 
     public Action Join(AccountBatch batch, NameUse use)
     {
         var (version, now) = (quotas.Version, quotas.Tenants.Now);
-        var limits = batch.ForEachAccount(QuotaStore.FindMailbox, "tnnnnnnnnnnnnnnnnntnn", QuotaStore.AccountLevels);
-        var usage = use != NameUse.Delivery ? null
-            : batch.ForEachAccount(QuotaStore.UsedOctets, "n", static row => row.NumberOrNull(0));
-        var totals = usage is null ? null : batch.ForEachAccount(UsedByTenant, "n", static row => row.Number(0));
+        var limits = batch.ForEachAccount(QuotaStore.FindMailbox);
+        var usage = use != NameUse.Delivery ? null : batch.ForEachAccount(UsedByMailbox);
+        var totals = usage is null ? null : batch.ForEachAccount(UsedByTenant);
         return () =>
         {
             foreach (var (account, used) in totals?.Invoke() ?? [])

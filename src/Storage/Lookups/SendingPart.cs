@@ -6,17 +6,21 @@ namespace MailCluster.Storage.Lookups;
 /// <summary>Reads the sending limits with a login, so that plans add no round trip to a submission.</summary>
 internal sealed class SendingPart(SendingPolicy policy) : IAccountPart
 {
-    private static readonly string s_ofTenant = new SendingOwner(SendingLevel.Tenant, 0L).ValuesSql("$2");
-    private static readonly string s_ofUser = new SendingOwner(SendingLevel.User, 0L).ValuesSql("$1");
+    private static readonly SqlQuery<(string Name, string Value)> OfTenant =
+        new SendingOwner(SendingLevel.Tenant, 0L).Values("$2");
+
+    private static readonly SqlQuery<(string Name, string Value)> OfUser =
+        new SendingOwner(SendingLevel.User, 0L).Values("$1");
+
+    private static readonly SqlQuery<(string Domain, string Name, string Value)> Pools = SendingStore.DomainPools("$2");
 
     public Action Join(AccountBatch batch, NameUse use)
     {
         var versions = policy.Versions;
         var rules = use == NameUse.Login ? policy.Fresh : null;
-        var tenants = rules is { HasTenantValues: true } ? batch.ForEachAccount(s_ofTenant, "tt", Read) : null;
-        var domains = rules is { HasTenantValues: true, Pools.Count: > 0 }
-            ? batch.ForEachAccount(SendingStore.DomainPools + "$2", "ttt", SendingStore.ReadDomainPool) : null;
-        var users = rules is { HasUserValues: true } ? batch.ForEachAccount(s_ofUser, "tt", Read) : null;
+        var tenants = rules is { HasTenantValues: true } ? batch.ForEachAccount(OfTenant) : null;
+        var domains = rules is { HasTenantValues: true, Pools.Count: > 0 } ? batch.ForEachAccount(Pools) : null;
+        var users = rules is { HasUserValues: true } ? batch.ForEachAccount(OfUser) : null;
         return () =>
         {
             var pools = domains?.Invoke();
@@ -36,6 +40,4 @@ internal sealed class SendingPart(SendingPolicy policy) : IAccountPart
             }
         };
     }
-
-    private static (string Name, string Value) Read(ISqlRow row) => (row.Text(0), row.Text(1));
 }

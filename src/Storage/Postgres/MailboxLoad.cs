@@ -10,13 +10,19 @@ namespace MailCluster.Storage.Postgres;
 /// <param name="inboxMax">Null for a full load.</param>
 internal sealed class MailboxLoad(MailboxId mailbox, int? inboxMax)
 {
-    private const string Counters =
-        "SELECT tenant, last_number, modseq, is_warned::int, next_folder, next_uidvalidity, collection_octets, "
-        + $"({MailboxSql.CountInbox}) FROM mailbox WHERE id = $1";
+    private static readonly SqlQuery<(MailboxImage, int)> Counters = SqlQuery.Select<(MailboxImage, int)>(
+        "FROM mailbox WHERE id = $1",
+        static fields =>
+        {
+            var counters = MailboxSql.DeclareCounters(fields);
+            var inInbox = fields.NumberOrNull($"({MailboxSql.CountInbox})");
+            return row => (counters(row), (int)(inInbox(row) ?? 0));
+        });
 
-    private static readonly string s_unusedKeywords =
-        "SELECT (SELECT ~coalesce(bit_or(keywords), 0) FROM message WHERE mailbox = $1) "
-        + $"FROM {KeywordSql.All} WHERE id + 1 = {FolderBook.KeywordsCheckedFrom}";
+    private static readonly SqlQuery<long> UnusedKeywords = SqlQuery.Numbers($"""
+        SELECT (SELECT ~coalesce(bit_or(keywords), 0) FROM message WHERE mailbox = $1)
+        FROM {KeywordSql.All} WHERE id + 1 = {FolderBook.KeywordsCheckedFrom}
+        """);
 
     private readonly List<(FolderImage Image, long LastNumber)> _folders = [];
     private readonly List<string> _keywords = [];
@@ -60,57 +66,50 @@ internal sealed class MailboxLoad(MailboxId mailbox, int? inboxMax)
 
     private IEnumerable<SqlLookup> Queries()
     {
-        yield return Query(Counters, "nnnnnnnn", ReadCounters);
-        yield return Query(
-            MailboxSql.ListFolders, MailboxSql.FolderTypes,
-            row => _folders.Add((MailboxSql.ReadFolder(row), row.Number(5))));
-        yield return Query(KeywordSql.ListNames, "t", row => _keywords.Add(row.Text(0)));
-        yield return Query(
-            inboxMax is null ? MailboxSql.ListTakenNumbers : MailboxSql.ListTakenNumbersAhead, "n",
-            row => _taken.Add(new(row.Number(0))));
-        yield return Query(UnfinishedCopySql.Find, "nnnn", _copy.Add);
-        yield return Query(MailboxSql.ListInboxUnordered, "nnnnnt", ReadMessage, inboxMax ?? int.MaxValue);
+        var taken = inboxMax is null ? MailboxSql.ListTakenNumbers : MailboxSql.ListTakenNumbersAhead;
+        yield return Query(Counters, TakeCounters);
+        yield return Query(MailboxSql.ListFolders, _folders.Add);
+        yield return Query(SqlQuery.Texts(KeywordSql.ListNames), _keywords.Add);
+        yield return Query(SqlQuery.Numbers(taken), number => _taken.Add(new(number)));
+        yield return Query(UnfinishedCopySql.Find, _copy.Add);
+        yield return Query(MailboxSql.ListInboxUnordered, TakeMessage, inboxMax ?? int.MaxValue);
         if (inboxMax is null)
         {
-            yield return Query(s_unusedKeywords, "n", row => _unused = _unused with { First = row.Number(0) });
-            yield return Query(KeywordSql.ListMoreInUse, "t", row => _unused = _unused.Except(new(0, row.Text(0))));
+            yield return Query(UnusedKeywords, bits => _unused = _unused with { First = bits });
+            yield return Query(
+                SqlQuery.Texts(KeywordSql.ListMoreInUse), used => _unused = _unused.Except(new(0, used)));
         }
     }
 
-    private SqlLookup<bool> Query(string sql, string columns, Action<ISqlRow> take, params object[] more)
+    private SqlLookup<bool> Query<T>(SqlQuery<T> query, Action<T> take, params object[] more)
     {
-        return new(sql, Take, [mailbox.Value, .. more]) { Columns = columns };
+        return new(query.Sql, Take, [mailbox.Value, .. more]) { Types = query.Types };
 
         bool Take(ISqlRow row)
         {
-            take(row);
+            take(query.Read(row));
             return true;
         }
     }
 
-    private void ReadCounters(ISqlRow row)
+    private void TakeCounters((MailboxImage Image, int InInbox) found)
     {
-        var messages = (int)(row.NumberOrNull(7) ?? 0);
-        _counters = new(
-            mailbox, new(row.Number(0)), new(row.Number(1)), new(row.Number(2)), [], [], null, [], row.Number(3) != 0)
+        _counters = found.Image with
         {
-            NextFolder = new((int)row.Number(4)), NextUidValidity = new((uint)row.Number(5)),
-            CollectionOctets = row.Number(6), IsBrief = inboxMax is not null,
-            IsInboxListed = messages <= (inboxMax ?? int.MaxValue),
+            IsBrief = inboxMax is not null,
+            IsInboxListed = found.InInbox <= (inboxMax ?? int.MaxValue),
         };
 
         // The list is allocated once, at its final size.
-        _inbox.Capacity = Math.Max(_inbox.Count, _counters.IsInboxListed ? messages : 0);
+        _inbox.Capacity = Math.Max(_inbox.Count, _counters.IsInboxListed ? found.InInbox : 0);
     }
 
-    private void ReadMessage(ISqlRow row)
+    private void TakeMessage((MessageEntry Entry, string? ImportedId) message)
     {
-        _inbox.Add(new(
-            new MessageNumber(row.Number(0)), new BodyId(row.Number(1)), (uint)row.Number(2), (uint)row.Number(3),
-            (MessageTraits)row.Number(4)));
-        if (row.TextOrNull(5) is { } id)
+        _inbox.Add(message.Entry);
+        if (message.ImportedId is { } id)
         {
-            _foreignIds.Add((_inbox[^1].Number, id));
+            _foreignIds.Add((message.Entry.Number, id));
         }
     }
 }

@@ -88,14 +88,15 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
     private static ImmutableArray<FolderImage> Folders(Database database, MailboxId mailbox, ref long lastNumber,
         ref long modSeq)
     {
-        var rows = database.GetShared(MailboxSql.ListFolders);
+        var rows = database.GetShared(MailboxSql.ListFolders.Sql);
         rows.Bind(1, mailbox.Value);
         var folders = ImmutableArray.CreateBuilder<FolderImage>(1);
         while (rows.Step())
         {
-            folders.Add(MailboxSql.ReadFolder(new SqliteRow(rows)));
-            modSeq = Math.Max(modSeq, rows.Long(4));
-            lastNumber = Math.Max(lastNumber, rows.Long(5));
+            var folder = MailboxSql.ListFolders.Read(new SqliteRow(rows));
+            folders.Add(folder.Image);
+            modSeq = Math.Max(modSeq, folder.Image.HighestModSeq.Value);
+            lastNumber = Math.Max(lastNumber, folder.LastNumber);
         }
 
         rows.Reset();
@@ -146,12 +147,12 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
 
     private static UnfinishedCopy? FindCopy(Database database, MailboxId mailbox)
     {
-        var rows = database.GetShared(UnfinishedCopySql.Find);
+        var rows = database.GetShared(UnfinishedCopySql.Find.Sql);
         rows.Bind(1, mailbox.Value);
         var (copy, row) = (new UnfinishedCopySql.Reader(), new SqliteRow(rows));
         while (rows.Step())
         {
-            copy.Add(row);
+            copy.Add(UnfinishedCopySql.Find.Read(row));
         }
 
         rows.Reset();
@@ -189,21 +190,18 @@ internal sealed class SqliteMailboxStore(Readers readers) : IMailboxStore
         }
 
         var entries = ImmutableArray.CreateBuilder<MessageEntry>((int)messages);
-        var rows = database.GetShared(MailboxSql.ListInbox);
+        var rows = database.GetShared(MailboxSql.ListInbox.Sql);
+        var row = new SqliteRow(rows);
         rows.Bind(1, mailbox.Value);
         rows.Bind(2, inboxMax);
         var foreignIds = new ForeignUniqueIds.Builder();
         while (rows.Step())
         {
-            entries.Add(new MessageEntry(
-                new MessageNumber(rows.Long(0)),
-                new BodyId(rows.Long(1)),
-                (uint)rows.Long(2),
-                (uint)rows.Long(3),
-                (MessageTraits)rows.Long(4)));
-            if (!rows.IsNull(5))
+            var (entry, importedId) = MailboxSql.ListInbox.Read(row);
+            entries.Add(entry);
+            if (importedId is not null)
             {
-                foreignIds.Add(entries[^1].Number, rows.Text(5));
+                foreignIds.Add(entry.Number, importedId);
             }
         }
 

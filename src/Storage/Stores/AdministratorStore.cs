@@ -50,19 +50,13 @@ internal sealed class AdministratorStore(ISqlEngine engine)
     public const int PerTenantMax = 1000;
 
     // The row of a removed tenant's administrator remains if a node of an older version removed the tenant.
-    private const string Rows =
-        "SELECT a.id, a.name, a.tenant, a.role, a.salt, a.iterations, a.stored_key, a.server_key, a.created, t.name, "
-        + "CAST(coalesce(t.is_suspended, a.tenant) AS bigint), coalesce(t.requires_second_factor, 0), "
-        + "(SELECT count(*) FROM second_factor f WHERE f.owner = -a.id), a.provider_subject, "
-        + "coalesce(u.permanent_id, u.id, abs(nullif(a.person, 0)), a.permanent_id, a.id), "
-        + "(SELECT u.local_part || '@' || d.name FROM domain d WHERE d.id = u.domain), "
-        + $"CASE WHEN {IdentitySql.IsLocked} THEN 1 ELSE 0 END, u.void_before, {HostLockSql.OfTenant} "
-        + $"FROM administrator a LEFT JOIN tenant t ON t.id = a.tenant {IdentitySql.JoinUser}WHERE ";
+    private static readonly CredentialQuery<AdministratorRow> Rows = CredentialQuery.Select(
+        $"FROM administrator a LEFT JOIN tenant t ON t.id = a.tenant {IdentitySql.JoinUser}", Declare);
 
     public static long NewId() => (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) >>> 2) + 1;
 
     public ValueTask<AdministratorRow?> FindAsync(string name, CancellationToken cancellationToken) => engine.ReadAsync(
-        session => session.FindAsync(Rows + "a.folded = $1", Read(session), Folded.Tenant(name)), cancellationToken);
+        session => session.FindAsync(Where(session, "a.folded = $1"), Folded.Tenant(name)), cancellationToken);
 
     public ValueTask<AdministratorRow?> FindAsync(long id, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => FindAsync(session, id), cancellationToken);
@@ -71,8 +65,8 @@ internal sealed class AdministratorStore(ISqlEngine engine)
     public ValueTask<ImmutableArray<AdministratorRow>> ListAsync(
         TenantId? tenant, string after, int limit, CancellationToken cancellationToken) => engine.ReadAsync(
         session => session.ListAsync(
-            Rows + $"a.tenant {(tenant is null ? ">=" : "=")} $1 AND a.folded > $2 ORDER BY a.folded LIMIT $3",
-            Read(session), tenant?.Value ?? 0, Folded.Tenant(after), limit),
+            Where(session, $"a.tenant {(tenant is null ? ">=" : "=")} $1 AND a.folded > $2 ORDER BY a.folded LIMIT $3"),
+            tenant?.Value ?? 0, Folded.Tenant(after), limit),
         cancellationToken);
 
     /// <returns>Conflict if the tenant has too many administrators.</returns>
@@ -96,7 +90,7 @@ internal sealed class AdministratorStore(ISqlEngine engine)
         : DirectoryChange.Done;
 
     public static ValueTask<AdministratorRow?> FindAsync(ISqlSession session, long id) =>
-        session.FindAsync(Rows + "a.id = $1", Read(session), id);
+        session.FindAsync(Where(session, "a.id = $1"), id);
 
     public static async ValueTask<DirectoryChange> SetKeysAsync(ISqlSession session, long id, ScramKeys keys) =>
         await session.ChangeRowAsync(
@@ -140,7 +134,7 @@ internal sealed class AdministratorStore(ISqlEngine engine)
     public ValueTask<ImmutableArray<AdministratorRow>> ListAsync(
         AccountRecord user, CancellationToken cancellationToken) => engine.ReadAsync(
         session => session.ListAsync(
-            Rows + "a.tenant = $1 AND u.id = $2", Read(session), user.Tenant.Value, user.Id.Value),
+            Where(session, "a.tenant = $1 AND u.id = $2"), user.Tenant.Value, user.Id.Value),
         cancellationToken);
 
     /// <param name="user">Null says that the administrator is none of the users.</param>
@@ -168,23 +162,46 @@ internal sealed class AdministratorStore(ISqlEngine engine)
         },
         cancellationToken);
 
-    private static Func<ISqlRow, AdministratorRow> Read(ISqlSession session) =>
-        row => Read(row, new(row, session.Secrets));
+    private static SqlQuery<AdministratorRow> Where(ISqlSession session, string condition) =>
+        Rows.Append($"WHERE {condition}").With(session.Secrets);
 
-    private static AdministratorRow Read(ISqlRow row, CredentialReader credentials) => new(
-        row.Number(0), row.Text(1), row.Number(2) == 0 ? null : new TenantId(row.Number(2)), (int)row.Number(3),
-        credentials.Keys(4) ?? new([.. row.Octets(4)], (int)row.Number(5), [], []), row.Time(8))
+    private static Func<ISqlRow, SecretProtector, AdministratorRow> Declare(SqlFields fields)
     {
-        PasswordProblem = credentials.Problem,
-        TenantName = row.IsNull(9) ? null : row.Text(9),
-        IsTenantSuspended = row.Number(10) != 0,
-        IsTenantLocked = row.Number(18) != 0,
-        TenantRequiresSecondFactor = row.Number(11) != 0,
-        HasSecondFactor = row.Number(12) != 0,
-        ProviderSubject = row.TextOrNull(13),
-        PermanentId = row.Number(14),
-        User = row.TextOrNull(15),
-        IsLocked = row.Number(16) != 0,
-        VoidBefore = row.TimeOrNull(17),
-    };
+        var id = fields.Number("a.id");
+        var name = fields.Text("a.name");
+        var tenant = fields.Number("a.tenant");
+        var role = fields.Number("a.role");
+        var keys = new KeyFields(fields);
+        var created = fields.Time("a.created");
+        var tenantName = fields.TextOrNull("t.name");
+        var isTenantSuspended = fields.Flag("CAST(coalesce(t.is_suspended, a.tenant) AS bigint)");
+        var isTenantLocked = fields.Flag(HostLockSql.OfTenant);
+        var requiresSecondFactor = fields.Flag("t.requires_second_factor");
+        var hasSecondFactor = fields.Flag("(SELECT count(*) FROM second_factor f WHERE f.owner = -a.id)");
+        var providerSubject = fields.TextOrNull("a.provider_subject");
+        var person = fields.Number("coalesce(u.permanent_id, u.id, abs(nullif(a.person, 0)), a.permanent_id, a.id)");
+        var user = fields.TextOrNull("(SELECT u.local_part || '@' || d.name FROM domain d WHERE d.id = u.domain)");
+        var isLocked = fields.Flag($"CASE WHEN {IdentitySql.IsLocked} THEN 1 ELSE 0 END");
+        var voidBefore = fields.TimeOrNull("u.void_before");
+        return (row, secrets) =>
+        {
+            var credentials = new CredentialReader(row, secrets);
+            return new(
+                id(row), name(row), tenant(row) == 0 ? null : new TenantId(tenant(row)), (int)role(row),
+                credentials.Keys(keys) ?? new([.. keys.Salt(row)], (int)keys.Iterations(row), [], []), created(row))
+            {
+                PasswordProblem = credentials.Problem,
+                TenantName = tenantName(row),
+                IsTenantSuspended = isTenantSuspended(row),
+                IsTenantLocked = isTenantLocked(row),
+                TenantRequiresSecondFactor = requiresSecondFactor(row),
+                HasSecondFactor = hasSecondFactor(row),
+                ProviderSubject = providerSubject(row),
+                PermanentId = person(row),
+                User = user(row),
+                IsLocked = isLocked(row),
+                VoidBefore = voidBefore(row),
+            };
+        };
+    }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Globalization;
 
 namespace MailCluster.Storage.Stores;
@@ -16,7 +17,7 @@ internal sealed class CombinedLookup : SqlLookup
     private readonly PartRow _row = new();
 
     /// <param name="parts">
-    /// Each must have its <see cref="SqlLookup.Columns"/>. Every combination is kept, here and as a plan in the server,
+    /// Each must have its <see cref="SqlLookup.Types"/>. Every combination is kept, here and as a plan in the server,
     /// so the list must not depend on the data.
     /// </param>
     public CombinedLookup(params SqlLookup[] parts)
@@ -42,14 +43,14 @@ internal sealed class CombinedLookup : SqlLookup
         }
     }
 
-    private sealed record Query(string Sql, string Columns, int Parameters);
+    private sealed record Query(string Sql, ImmutableArray<SqlType> Types, int Parameters);
 
     /// <summary>The statement for one list of queries. They share the columns that have the same type.</summary>
     private sealed class Layout
     {
         private readonly ConcurrentDictionary<string, Layout> _longer = [];
         private readonly Query[] _queries;
-        private readonly List<(char Type, int Number)> _slots;
+        private readonly List<(SqlType Type, int Number)> _slots;
 
         public Layout(Query[] queries)
         {
@@ -64,20 +65,20 @@ internal sealed class CombinedLookup : SqlLookup
 
         public Layout With(SqlLookup next) => _longer.GetOrAdd(
             next.Sql,
-            static (sql, all) => new([.. all.Before, new(sql, all.Next.Columns, all.Next.Values.Length)]),
+            static (sql, all) => new([.. all.Before, new(sql, all.Next.Types, all.Next.Values.Length)]),
             (Before: _queries, Next: next));
 
-        private static IEnumerable<(char Type, int Number)> SlotsOf(Query query) =>
-            query.Columns.Select((type, index) => (type, query.Columns.AsSpan(0, index).Count(type)));
+        private static IEnumerable<(SqlType Type, int Number)> SlotsOf(Query query) =>
+            query.Types.Select((type, index) => (type, query.Types.Take(index).Count(before => before == type)));
 
-        private static string NameOf((char Type, int Number) slot) =>
-            string.Create(CultureInfo.InvariantCulture, $"{slot.Type}{slot.Number}");
+        private static string NameOf((SqlType Type, int Number) slot) =>
+            string.Create(CultureInfo.InvariantCulture, $"{slot.Type.ToString()[0]}{slot.Number}");
 
         private string Branch(Query query, int index)
         {
             var own = SlotsOf(query).ToList();
             var columns = _slots.Select(slot => (own.Contains(slot) ? NameOf(slot) : "NULL")
-                + slot.Type switch { 'n' => "::bigint", 't' => "::text", _ => "::bytea" });
+                + slot.Type switch { SqlType.Number => "::bigint", SqlType.Text => "::text", _ => "::bytea" });
             var sql = SqlParameters.Shift(query.Sql, _queries.Take(index).Sum(static before => before.Parameters));
             return string.Create(
                 CultureInfo.InvariantCulture,

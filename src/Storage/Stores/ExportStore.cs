@@ -18,22 +18,21 @@ internal sealed class ExportStore(ISqlEngine engine)
 {
     private const long PageRows = 1000;
 
-    private const string Users =
-        "SELECT id, local_part, CAST(suspended AS integer), storage_octets, salt, iterations, stored_key, server_key, "
-        + "foreign_hash, display_name FROM account WHERE ";
+    private static readonly CredentialQuery<ExportedUser> Users = CredentialQuery.Select("FROM account a", DeclareUser);
 
     /// <param name="only">The one account to list, or null for all of the domain's.</param>
     public async IAsyncEnumerable<ExportedUser> ListUsersAsync(
         DomainRecord domain, AccountId? only, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        var users = Users.With(engine.Secrets);
         for (var after = ""; ;)
         {
             var page = await engine.ReadAsync(
                 session => only is { } account
-                    ? session.ListAsync(Users + "id = $1 AND domain = $2", Read, account.Value, domain.Id.Value)
+                    ? session.ListAsync(users.Append("WHERE id = $1 AND domain = $2"), account.Value, domain.Id.Value)
                     : session.ListAsync(
-                        Users + "domain = $1 AND folded > $2 ORDER BY folded LIMIT $3", Read, domain.Id.Value, after,
-                        PageRows),
+                        users.Append("WHERE domain = $1 AND folded > $2 ORDER BY folded LIMIT $3"), domain.Id.Value,
+                        after, PageRows),
                 cancellationToken).ConfigureAwait(false);
             foreach (var user in page)
             {
@@ -74,13 +73,20 @@ internal sealed class ExportStore(ISqlEngine engine)
             static row => (row.Number(0), row.Text(1)), mailbox.Value),
         cancellationToken).ConfigureAwait(false)).ToDictionary();
 
-    private (ScramKeys? Keys, string? Hash, string? Problem) ReadPassword(ISqlRow row)
+    private static Func<ISqlRow, SecretProtector, ExportedUser> DeclareUser(SqlFields fields)
     {
-        var credentials = new CredentialReader(row, engine.Secrets);
-        return (credentials.Keys(4), credentials.Text(CredentialColumn.ImportedHash, 8), credentials.Problem);
+        var id = fields.Number("id");
+        var localPart = fields.Text("local_part");
+        var isSuspended = fields.Flag("CAST(suspended AS integer)");
+        var storage = fields.NumberOrNull("storage_octets");
+        var keys = new KeyFields(fields);
+        var hash = fields.TextOrNull("foreign_hash");
+        var name = fields.TextOrNull("display_name");
+        return (row, secrets) =>
+        {
+            var reader = new CredentialReader(row, secrets);
+            var password = (reader.Keys(keys), reader.Text(CredentialColumn.ImportedHash, hash), reader.Problem);
+            return new(new(id(row)), localPart(row), isSuspended(row), storage(row), password, name(row));
+        };
     }
-
-    private ExportedUser Read(ISqlRow row) => new(
-        new(row.Number(0)), row.Text(1), row.Number(2) != 0, row.NumberOrNull(3),
-        ReadPassword(row), row.IsNull(9) ? null : row.Text(9));
 }

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Stores;
 
@@ -13,13 +14,6 @@ internal static class MailboxSql
         "SELECT count(m.number), CAST(coalesce(sum(m.octets), 0) AS bigint), min(m.internal_date), "
         + "max(m.internal_date) FROM mailbox b LEFT JOIN message m ON m.mailbox = b.id WHERE b.id = $1 GROUP BY b.id";
 
-    public const string ListFolders =
-        "SELECT id, name, uidvalidity, uid_next, highest_modseq, last_number, octets, special_use, own_uids_from "
-        + "FROM folder WHERE mailbox = $1 ORDER BY id";
-
-    /// <summary>The <see cref="SqlLookup.Columns"/> of <see cref="ListFolders"/>.</summary>
-    public const string FolderTypes = "ntnnnnntn";
-
     public const string ListTakenNumbers =
         "SELECT number FROM foreign_unique_id WHERE mailbox = $1 AND number IS NOT NULL";
 
@@ -28,17 +22,6 @@ internal static class MailboxSql
         ListTakenNumbers + " AND number > (SELECT max(last_number) FROM folder WHERE mailbox = $1)";
 
     public const string CountInbox = $"SELECT {VisibleFolder.Messages} {OfInbox}";
-
-    /// <summary>
-    /// Returns no rows if INBOX has more than $2 messages. Within a folder, numbers increase with UIDs.
-    /// </summary>
-    public const string ListInbox = ListInboxUnordered + " ORDER BY uid";
-
-    public const string ListInboxUnordered =
-        "SELECT number, body, octets, wire_octets, traits, foreign_unique_id FROM message "
-        + "WHERE mailbox = $1 AND folder = 1 AND removed IS NULL "
-        + $"AND uid < (SELECT CASE WHEN {VisibleFolder.Messages} <= $2 THEN {VisibleFolder.UidNext} ELSE 0 END "
-        + $"{OfInbox})";
 
     public const string RenameFolder = "UPDATE folder SET name = $3 WHERE mailbox = $1 AND id = $2";
 
@@ -72,23 +55,78 @@ internal static class MailboxSql
     // INBOX is folder 1 of every mailbox.
     private const string OfInbox = $"FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 AND f.id = 1";
 
+    public static SqlQuery<(FolderImage Image, long LastNumber)> ListFolders { get; } =
+        SqlQuery.Select("FROM folder WHERE mailbox = $1 ORDER BY id", DeclareFolder);
+
+    /// <summary>Returns no rows if INBOX has more than $2 messages.</summary>
+    public static SqlQuery<(MessageEntry Entry, string? ImportedId)> ListInboxUnordered { get; } = SqlQuery.Select(
+        $"""
+        FROM message WHERE mailbox = $1 AND folder = 1 AND removed IS NULL
+        AND uid < (SELECT CASE WHEN {VisibleFolder.Messages} <= $2 THEN {VisibleFolder.UidNext} ELSE 0 END {OfInbox})
+        """,
+        DeclareEntry);
+
+    /// <summary>Within a folder, numbers increase with UIDs.</summary>
+    public static SqlQuery<(MessageEntry Entry, string? ImportedId)> ListInbox { get; } =
+        ListInboxUnordered.Append("ORDER BY uid");
+
     /// <summary>Reads the row of <see cref="Totals"/>.</summary>
     public static MailboxTotals ReadTotals(ISqlRow row) =>
-        new(row.Number(0), row.Number(1), Date(row, 2), Date(row, 3));
+        new(row.Number(0), row.Number(1), row.TimeOrNull(2), row.TimeOrNull(3));
 
-    /// <summary>Reads a row of <see cref="ListFolders"/>, all but last_number (column 5).</summary>
-    public static FolderImage ReadFolder(ISqlRow row) => new(
-        new FolderId((int)row.Number(0)),
-        row.Text(1),
-        new UidValidity((uint)row.Number(2)),
-        new Uid((uint)row.Number(3)),
-        new ModSeq(row.Number(4)),
-        row.Number(6),
-        row.IsNull(7) ? null : row.Text(7))
+    /// <summary>Declares the counters of the table mailbox. The image has no folders and no messages.</summary>
+    public static Func<ISqlRow, MailboxImage> DeclareCounters(SqlFields fields)
     {
-        OwnUidsFrom = new Uid((uint)row.Number(8)),
-    };
+        var id = fields.Number("id");
+        var tenant = fields.Number("tenant");
+        var lastNumber = fields.Number("last_number");
+        var modSeq = fields.Number("modseq");
+        var isWarned = fields.Flag("CAST(is_warned AS integer)");
+        var nextFolder = fields.Number("next_folder");
+        var nextUidValidity = fields.Number("next_uidvalidity");
+        var collectionOctets = fields.Number("collection_octets");
+        return row => new(
+            new(id(row)), new(tenant(row)), new(lastNumber(row)), new(modSeq(row)), [], [], null, [], isWarned(row))
+        {
+            NextFolder = new((int)nextFolder(row)),
+            NextUidValidity = new((uint)nextUidValidity(row)),
+            CollectionOctets = collectionOctets(row),
+        };
+    }
 
-    private static DateTimeOffset? Date(ISqlRow row, int column) =>
-        row.IsNull(column) ? null : DateTimeOffset.FromUnixTimeMilliseconds(row.Number(column));
+    private static Func<ISqlRow, (FolderImage, long)> DeclareFolder(SqlFields fields)
+    {
+        var id = fields.Number("id");
+        var name = fields.Text("name");
+        var uidValidity = fields.Number("uidvalidity");
+        var uidNext = fields.Number("uid_next");
+        var highestModSeq = fields.Number("highest_modseq");
+        var lastNumber = fields.Number("last_number");
+        var octets = fields.Number("octets");
+        var specialUse = fields.TextOrNull("special_use");
+        var ownUidsFrom = fields.Number("own_uids_from");
+        return row =>
+        {
+            var image = new FolderImage(
+                new((int)id(row)), name(row), new((uint)uidValidity(row)), new((uint)uidNext(row)),
+                new(highestModSeq(row)), octets(row), specialUse(row))
+            {
+                OwnUidsFrom = new((uint)ownUidsFrom(row)),
+            };
+            return (image, lastNumber(row));
+        };
+    }
+
+    private static Func<ISqlRow, (MessageEntry, string?)> DeclareEntry(SqlFields fields)
+    {
+        var number = fields.Number("number");
+        var body = fields.Number("body");
+        var octets = fields.Number("octets");
+        var wireOctets = fields.Number("wire_octets");
+        var traits = fields.Number("traits");
+        var importedId = fields.TextOrNull("foreign_unique_id");
+        return row => (
+            new(new(number(row)), new(body(row)), (uint)octets(row), (uint)wireOctets(row), (MessageTraits)traits(row)),
+            importedId(row));
+    }
 }

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Stores;
@@ -9,31 +8,22 @@ namespace MailCluster.Storage.Stores;
 /// <param name="usage">Caches the sizes of mailboxes. Null if other nodes also write to the database.</param>
 internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : IQuotaStore
 {
-    public const string FindMailbox = FindAccount + "WHERE a.id = $1";
-
     public const string UsedOctets =
         "SELECT (SELECT CAST(sum(octets) AS bigint) FROM folder WHERE mailbox = $1) + collection_octets "
         + "FROM mailbox WHERE id = $1";
 
-    private const string TenantColumns = "t.storage_octets, t.warning_percent, t.retention_days";
-    private const string DomainColumns = "d.storage_octets, d.warning_percent, d.retention_days";
-    private const string AccountColumns = "a.storage_octets, a.warning_percent, a.retention_days";
-
-    private const string FindTenant =
-        $"SELECT t.name, {TenantColumns}, {PlanSql.TenantQuota} FROM tenant t WHERE t.folded = $1";
-
-    private const string FindDomain =
-        $"SELECT d.name, {TenantColumns}, {DomainColumns}, d.own_storage_octets, d.own_retention_days, "
-        + $"{PlanSql.TenantQuota} FROM domain d JOIN tenant t ON t.id = d.tenant WHERE d.folded = $1";
-
-    private const string FindAccount =
-        $"SELECT a.local_part || '@' || d.name, {TenantColumns}, {DomainColumns}, {AccountColumns}, a.id, "
-        + $"t.id, {PlanSql.TotalOctets}, (SELECT m.state FROM user_move m WHERE m.mailbox = a.id), "
-        + "d.own_storage_octets, d.own_retention_days, a.own_storage_octets, a.own_retention_days, "
-        + $"coalesce(a.language, a.browser_language, t.language), {PlanSql.TenantQuota}, {PlanSql.UserQuota} "
-        + "FROM account a JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant ";
-
     public const string SetLimits = "storage_octets = $2, warning_percent = $3, retention_days = $4";
+
+    private static readonly SqlQuery<LimitLevels> FindTenant =
+        SqlQuery.Select("FROM tenant t WHERE t.folded = $1", LimitFields.OfTenant);
+
+    private static readonly SqlQuery<LimitLevels> FindDomain =
+        SqlQuery.Select("FROM domain d JOIN tenant t ON t.id = d.tenant WHERE d.folded = $1", LimitFields.OfDomain);
+
+    private static readonly SqlQuery<LimitLevels> Accounts = SqlQuery.Select(
+        "FROM account a JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant", LimitFields.OfAccount);
+
+    public static SqlQuery<LimitLevels> FindMailbox { get; } = Accounts.Append("WHERE a.id = $1");
 
     public event Action Changed
     {
@@ -110,48 +100,16 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
         _ => DirectoryScope.OfLogin(((LimitTarget.Mailbox)target).Id.Value),
     };
 
-    /// <summary>Each query selects the target's name, then the limits of each level from the tenant down.</summary>
     public static ValueTask<LimitLevels?> FindAsync(ISqlSession session, LimitTarget target) => target switch
     {
-        LimitTarget.Tenant tenant => session.FindAsync(FindTenant, TenantLevels, Folded.Tenant(tenant.Name)),
-        LimitTarget.Domain domain => session.FindAsync(FindDomain, DomainLevels, Folded.Domain(domain.Name)),
+        LimitTarget.Tenant tenant => session.FindAsync(FindTenant, Folded.Tenant(tenant.Name)),
+        LimitTarget.Domain domain => session.FindAsync(FindDomain, Folded.Domain(domain.Name)),
         LimitTarget.Account account => session.FindAsync(
-            FindAccount + "WHERE d.folded = $1 AND a.folded = $2", AccountLevels, Folded.Domain(account.DomainName),
+            Accounts.Append("WHERE d.folded = $1 AND a.folded = $2"), Folded.Domain(account.DomainName),
             Folded.LocalPart(account.LocalPart)),
-        LimitTarget.Mailbox mailbox => session.FindAsync(FindMailbox, AccountLevels, mailbox.Id.Value),
+        LimitTarget.Mailbox mailbox => session.FindAsync(FindMailbox, mailbox.Id.Value),
         _ => throw new UnreachableException(),
     };
-
-    private static LimitLevels TenantLevels(ISqlRow row) =>
-        new(row.Text(0), Limits(row, 1), MailboxLimits.Inherited, MailboxLimits.Inherited, null)
-        {
-            TenantPlan = row.NumberOrNull(4),
-        };
-
-    private static LimitLevels DomainLevels(ISqlRow row) =>
-        new(row.Text(0), Limits(row, 1), Limits(row, 4), MailboxLimits.Inherited, null)
-        {
-            OwnDomain = Own(row, 7),
-            TenantPlan = row.NumberOrNull(9),
-        };
-
-    public static LimitLevels AccountLevels(ISqlRow row) => new(
-        row.Text(0), Limits(row, 1), Limits(row, 4), Limits(row, 7), new MailboxId(row.Number(10)),
-        row.IsNull(12) ? null : new TenantTotal(new TenantId(row.Number(11)), row.Number(12)))
-    {
-        Move = (MoveState)(row.NumberOrNull(13) ?? 0),
-        OwnDomain = Own(row, 14),
-        OwnMailbox = Own(row, 16),
-        Language = row.TextOrNull(18),
-        TenantPlan = row.NumberOrNull(19),
-        UserPlan = row.NumberOrNull(20),
-    };
-
-    private static MailboxLimits Own(ISqlRow row, int first) =>
-        new(row.NumberOrNull(first), null, (int?)row.NumberOrNull(first + 1));
-
-    private static MailboxLimits Limits(ISqlRow row, int first) =>
-        new(row.NumberOrNull(first), (int?)row.NumberOrNull(first + 1), (int?)row.NumberOrNull(first + 2));
 
     private async ValueTask<long> ReadUsedOctetsAsync(long mailbox, long version, CancellationToken cancellationToken)
     {

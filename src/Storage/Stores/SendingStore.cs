@@ -31,10 +31,19 @@ internal readonly record struct SendingOwner(SendingLevel Level, object Key)
 
     /// <summary>Selects the names and values, with those of a tenant's or user's plan.</summary>
     /// <param name="id">The expression for the owner's key.</param>
-    public string ValuesSql(string id) => $"SELECT name, value FROM {Location.Table} WHERE {Location.Column} = {id}"
-        + (Level is not (SendingLevel.Tenant or SendingLevel.User) ? ""
-            : $" UNION ALL SELECT '{SendingSetting.PlanPrefix}' || name, value FROM plan_sending "
-                + $"WHERE plan = (SELECT h.plan FROM {Location.Column} h WHERE h.id = {id})");
+    public SqlQuery<(string Name, string Value)> Values(string id)
+    {
+        var own = SqlQuery.Select<(string, string)>($"FROM {Location.Table} WHERE {Location.Column} = {id}", fields =>
+        {
+            var name = fields.Text("name");
+            var value = fields.Text("value");
+            return row => (name(row), value(row));
+        });
+        return Level is not (SendingLevel.Tenant or SendingLevel.User) ? own : own.Append($"""
+            UNION ALL SELECT '{SendingSetting.PlanPrefix}' || name, value FROM plan_sending
+            WHERE plan = (SELECT h.plan FROM {Location.Column} h WHERE h.id = {id})
+            """);
+    }
 }
 
 /// <summary>Stores sending settings and send-as grants. All nodes are notified of a change.</summary>
@@ -47,11 +56,6 @@ internal sealed class SendingStore : ISendingStore, IDisposable
 
     /// <summary>Matches the rows that assign a pool. It is the condition of their indexes.</summary>
     public const string NamesPool = "name IN ('pool', 'forwardPool')";
-
-    /// <summary>Selects the pools of a tenant's domains. The tenant's id must follow.</summary>
-    public const string DomainPools =
-        "SELECT d.name AS domain, s.name, s.value FROM domain_setting s JOIN domain d ON d.id = s.domain "
-        + $"WHERE s.{NamesPool} AND d.tenant = ";
 
     private const string TenantsWithPool =
         $"SELECT tenant FROM tenant_sending WHERE {NamesPool} AND name = 'pool' AND value <> $1 UNION ALL "
@@ -72,8 +76,18 @@ internal sealed class SendingStore : ISendingStore, IDisposable
 
     public event Action<string>? Changed;
 
-    public static (string Domain, string Name, string Value) ReadDomainPool(ISqlRow row) =>
-        (DomainName.ToAscii(row.Text(0)), row.Text(1), row.Text(2));
+    /// <summary>Selects the pools of a tenant's domains.</summary>
+    /// <param name="tenant">The expression for the tenant's id.</param>
+    public static SqlQuery<(string Domain, string Name, string Value)> DomainPools(string tenant) =>
+        SqlQuery.Select<(string, string, string)>(
+            $"FROM domain_setting s JOIN domain d ON d.id = s.domain WHERE s.{NamesPool} AND d.tenant = {tenant}",
+            static fields =>
+            {
+                var domain = fields.Text("d.name AS domain");
+                var name = fields.Text("s.name");
+                var value = fields.Text("s.value");
+                return row => (DomainName.ToAscii(domain(row)), name(row), value(row));
+            });
 
     public static SendingRules WithTenant(
         SendingRules rules, TenantId tenant, Dictionary<string, string> values,
@@ -178,14 +192,13 @@ internal sealed class SendingStore : ISendingStore, IDisposable
         ISqlSession session, SendingRules rules, TenantId tenant)
     {
         var ofDomains = rules.Pools.Count == 0 ? []
-            : await session.ListAsync(DomainPools + "$1", ReadDomainPool, tenant.Value).ConfigureAwait(false);
+            : await session.ListAsync(DomainPools("$1"), tenant.Value).ConfigureAwait(false);
         var values = await ReadAsync(session, new(SendingLevel.Tenant, tenant.Value)).ConfigureAwait(false);
         return WithTenant(rules, tenant, values, ofDomains);
     }
 
     private static async ValueTask<Dictionary<string, string>> ReadAsync(ISqlSession session, SendingOwner of) =>
-        (await session.ListAsync(of.ValuesSql("$1"), static row => (row.Text(0), row.Text(1)), of.Key)
-            .ConfigureAwait(false)).ToDictionary();
+        (await session.ListAsync(of.Values("$1"), of.Key).ConfigureAwait(false)).ToDictionary();
 
     private static Dictionary<T, Dictionary<string, string>> ByOwner<T>(
         ImmutableArray<(T Owner, string Name, string Value)> rows)

@@ -12,8 +12,14 @@ internal abstract class SqlLookup(string sql, object?[] values)
 
     public object?[] Values => values;
 
-    /// <summary>The types of the columns for a <see cref="CombinedLookup"/>: n is a number, t text, b bytes.</summary>
-    public string Columns { get; init; } = "";
+    /// <summary>The types of the columns, which a <see cref="CombinedLookup"/> needs.</summary>
+    public ImmutableArray<SqlType> Types { get; init; } = [];
+
+    /// <summary>Sets the types from letters: n is a number, t text, b bytes.</summary>
+    public string Columns
+    {
+        init => Types = [.. value.Select(static letter => (SqlType)"ntb".IndexOf(letter))];
+    }
 
     /// <summary>Takes the next row of the result.</summary>
     public abstract void Add(ISqlRow row);

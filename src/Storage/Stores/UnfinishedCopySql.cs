@@ -16,11 +16,23 @@ internal static class UnfinishedCopySql
     public const string End = "DELETE FROM unfinished_copy WHERE mailbox = $1";
 
     /// <summary>One row for each hidden message, or one with a null number if there is none.</summary>
-    public const string Find =
-        "SELECT c.folder, c.uid_end, m.number, m.octets FROM unfinished_copy c "
-        + "LEFT JOIN folder f ON f.mailbox = c.mailbox AND f.id = c.folder AND f.uid_next = c.uid_end "
-        + "LEFT JOIN message m ON m.mailbox = f.mailbox AND m.folder = f.id AND m.removed IS NULL "
-        + "AND m.uid >= c.uid_next WHERE c.mailbox = $1";
+    public static SqlQuery<Row> Find { get; } = SqlQuery.Select<Row>(
+        """
+        FROM unfinished_copy c
+        LEFT JOIN folder f ON f.mailbox = c.mailbox AND f.id = c.folder AND f.uid_next = c.uid_end
+        LEFT JOIN message m ON m.mailbox = f.mailbox AND m.folder = f.id AND m.removed IS NULL AND m.uid >= c.uid_next
+        WHERE c.mailbox = $1
+        """,
+        static fields =>
+        {
+            var folder = fields.Number("c.folder");
+            var end = fields.Number("c.uid_end");
+            var number = fields.NumberOrNull("m.number");
+            var octets = fields.NumberOrNull("m.octets");
+            return row => new(new((int)folder(row)), new((uint)end(row)), number(row), octets(row) ?? 0);
+        });
+
+    public readonly record struct Row(FolderId Folder, Uid UidEnd, long? Number, long Octets);
 
     /// <summary>Collects the rows of <see cref="Find"/>.</summary>
     public sealed class Reader
@@ -29,13 +41,13 @@ internal static class UnfinishedCopySql
         private (FolderId Folder, Uid End)? _copy;
         private long _octets;
 
-        public void Add(ISqlRow row)
+        public void Add(Row row)
         {
-            _copy = (new FolderId((int)row.Number(0)), new Uid((uint)row.Number(1)));
-            if (!row.IsNull(2))
+            _copy = (row.Folder, row.UidEnd);
+            if (row.Number is { } number)
             {
-                _numbers.Add(new MessageNumber(row.Number(2)));
-                _octets += row.Number(3);
+                _numbers.Add(new MessageNumber(number));
+                _octets += row.Octets;
             }
         }
 

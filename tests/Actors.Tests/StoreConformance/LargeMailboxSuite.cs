@@ -108,7 +108,7 @@ public abstract class LargeMailboxSuite(IStoreEngine engine) : StoreSuite(engine
             StoreSteps.Message(small, Messages + 1, body) with { Folder = Second }));
         (string Sql, object[] Values)[] statements =
         [
-            (MailboxSql.CountInbox, []), (MailboxSql.ListInbox, [3L]), (UnfinishedCopySql.Find, []),
+            (MailboxSql.CountInbox, []), (MailboxSql.ListInbox.Sql, [3L]), (UnfinishedCopySql.Find.Sql, []),
             (FolderStore.FindFolder, ["INBOX"]), (FolderStore.ListMessages, [(long)Second.Value, 0L]),
             (FolderStore.ListChanges, [(long)FolderId.Inbox.Value, 1L << 31, 1L << 40]),
         ];
