@@ -4,6 +4,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Sieve;
@@ -31,13 +32,13 @@ internal static class AccountServices
                 Math.Max(options.Accounts.AdministratorIterations, options.Accounts.ScramIterations),
             LinkMailsPerDayMax = options.Accounts.MaxLinkMailsPerDay,
             Realms = options.Accounts.RealmMap,
-            NameLifetime = ChangeTopic.CacheLifetime,
             ForwardsElsewhere = true,
             DecoySecret = cluster?.Database.Secret ?? [],
             PasswordCacheEntries = Math.Max(options.Accounts.MaxCachedLogons, 1),
             PasswordLifetime = options.Accounts.MaxCachedLogons == 0 ? TimeSpan.Zero : new AccountOptions()
                 .PasswordLifetime,
         });
+        services.AddProfiles(options.Accounts.CacheSize);
         services.AddSingleton<DomainRouter>().AddSingleton<RoutingStore>();
         services.AddSingleton<AccountMetrics>().AddSingleton(Directory);
         services.AddDirectories(options.Directories);
@@ -54,9 +55,9 @@ internal static class AccountServices
             provider.GetRequiredService<LimitsMetrics>(), provider.GetRequiredService<ILoggerFactory>()));
     }
 
-    public static AccountDirectory Directory(IServiceProvider node) => new(
+    private static AccountDirectory Directory(IServiceProvider node) => new(
         node.GetRequiredService<IDirectoryStore>(), Lookup(node),
-        node.GetRequiredService<AccountOptions>(), node.GetRequiredService<TimeProvider>(),
+        node.GetRequiredService<AccountOptions>(), node.GetRequiredService<ProfileCache>(),
         node.GetRequiredService<AccountMetrics>())
     {
         Router = node.GetRequiredService<DomainRouter>(),
@@ -73,23 +74,13 @@ internal static class AccountServices
     }
 
     private static AccountLookup? Lookup(IServiceProvider node) => node.GetService<ClusterNode>() is null ? null : new(
-        node.GetRequiredService<ISqlEngine>(), node.GetRequiredService<MailboxQuotas>(),
+        node.GetRequiredService<ISqlEngine>(), node.GetRequiredService<MailProfiles>(),
         new(() => Parts(node), LazyThreadSafetyMode.PublicationOnly));
 
     private static IAccountPart[] Parts(IServiceProvider node) =>
     [
-        new QuotaPart(node.GetRequiredService<MailboxQuotas>()),
-        new SendingPart(node.GetRequiredService<SendingPolicy>()),
+        new ProfilePart(node.GetRequiredService<MailProfiles>()),
+        new UsagePart(node.GetRequiredService<MailboxQuotas>()),
         new MailboxPart(node.GetRequiredService<MailboxRegion>().Dependencies.Preloaded),
-        OwnerPart.OfUsers(node.GetRequiredService<ScriptCache>().Users, OwnerQuery.UserScripts),
-        OwnerPart.OfUsers(node.GetRequiredService<MoveStore>().HeldMailboxes.Cache, OwnerQuery.Moves),
-        OwnerPart.OfUsers(node.GetRequiredService<ComplaintStore>().Held, OwnerQuery.ComplaintHolds),
-        OwnerPart.OfTenants(node.GetRequiredService<ScriptCache>().TenantsAndHost, OwnerQuery.TenantScripts),
-        OwnerPart.OfTenants(node.GetRequiredService<ArchiveStore>().Tenants, OwnerQuery.Archives),
-        OwnerPart.OfTenants(node.GetRequiredService<SubjectSettingStore>().Tenants, OwnerQuery.Subjects),
-        OwnerPart.OfTenants(node.GetRequiredService<JunkModelStore>().OptedOut, OwnerQuery.JunkOptOuts),
-        OwnerPart.OfSenderLists(node.GetRequiredService<ListOwners>().Cache),
-        OwnerPart.OfAutoReplies(
-            node.GetRequiredService<AutoResponder>().Owners, node.GetRequiredService<TimeProvider>()),
     ];
 }

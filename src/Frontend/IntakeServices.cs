@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
@@ -31,10 +32,10 @@ internal static class IntakeServices
         services.AddSingleton<MilterMetrics>().AddSingleton<BindingInspectors>();
         services.AddDelivery(RemoteMail.HostNameOf(options));
         services.AddSingleton(new DeliveryOptions()).AddSingleton(new SpoolOptions());
-        services.AddSingleton<MoveStore>().AddSingleton(node => node.GetRequiredService<MoveStore>().HeldMailboxes);
+        services.AddSingleton<MoveStore>();
         services.AddSingleton<SubjectSettingStore>().AddSingleton<Func<AcceptedMessage, ValueTask>>(node =>
             new SubjectRecorder(
-                node.GetRequiredService<SubjectSettingStore>().Tenants, node.GetRequiredService<AccountDirectory>(),
+                node.GetRequiredService<MailProfiles>(), node.GetRequiredService<AccountDirectory>(),
                 node.GetRequiredService<MailTrace>()).RecordAsync);
         AddTrace(services, options.Trace);
     }

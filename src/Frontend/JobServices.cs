@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Jobs;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Jobs;
 using MailCluster.Admin.Nodes;
@@ -35,7 +36,7 @@ internal static class JobServices
             {
                 IsTrial = () => trial.IsOn,
             };
-            store.Directory.Noticed += runner.OnDirectoryChanged;
+            provider.GetRequiredService<ProfileCache>().Noticed += runner.OnNoticed;
             provider.GetService<IShardHomes>()?.Changed += runner.OnShardsMoved;
             JobMetrics.Observe(provider.GetRequiredService<IMeterFactory>(), runner);
             return runner;

@@ -54,7 +54,7 @@ internal static class MailboxServices
             provider.GetRequiredService<Maildrops>(), provider.GetRequiredService<RetentionOptions>(),
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<QuotaMetrics>(),
             provider.GetRequiredService<ILoggerFactory>()));
-        services.AddSingleton(Composition.QuotaPolicyOf(options) with { CacheLifetime = ChangeTopic.CacheLifetime });
+        services.AddSingleton(Composition.QuotaPolicyOf(options));
         services.AddSingleton(new RetentionOptions
         {
             Interval = options.RetentionSweepInterval,
@@ -74,6 +74,5 @@ internal static class MailboxServices
         services.AddSingleton<IFolderExpirySearch>(static provider => provider.GetRequiredService<FolderExpiryStore>());
         services.AddJobs<FolderExpiry>(static expiry => [expiry.CreateJob()]);
         services.AddSingleton<ArchiveStore>();
-        services.AddSingleton<IArchiveStore>(static provider => provider.GetRequiredService<ArchiveStore>());
     }
 }

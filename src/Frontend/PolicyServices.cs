@@ -21,7 +21,7 @@ internal static class PolicyServices
         services.AddSingleton<GreylistStore>().AddSingleton<SenderListStore>().AddSingleton<QuarantineStore>();
         services.AddSingleton<ISenderLists>(static provider => provider.GetRequiredService<SenderListStore>());
         services.AddSingleton<PolicyMetrics>().AddSingleton<QuarantineRows>();
-        services.AddSingleton<DnsLists>().AddSingleton<Greylist>().AddSingleton<ListOwners>();
+        services.AddSingleton<DnsLists>().AddSingleton<Greylist>();
         services.AddSingleton<RecipientProbe>().AddSingleton<RelayRecipients>();
         services.AddSingleton<RecipientChecks>().AddSingleton<JunkSorter>().AddSingleton<SortedDelivery>();
         services.AddSingleton<RemoteQuarantine>();

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Nodes;
@@ -24,10 +25,10 @@ internal static class SendingServices
         services.AddSingleton<SendingStore>();
         services.AddSingleton<ISendingStore>(static provider => provider.GetRequiredService<SendingStore>());
         services.AddSingleton(provider => new RecipientLimits(
-            provider.GetRequiredService<SendingPolicy>(), provider.GetRequiredService<IOutboundStore>(),
-            provider.GetRequiredService<TimeProvider>())
+            provider.GetRequiredService<SendingPolicy>(), provider.GetRequiredService<MailProfiles>(),
+            provider.GetRequiredService<IOutboundStore>(), provider.GetRequiredService<TimeProvider>())
         {
-            Stopped = options.Reports.HoldAfter is null ? null : provider.GetRequiredService<ComplaintStore>().Held,
+            HoldsForComplaints = options.Reports.HoldAfter is not null,
         });
         services.AddSingleton<PoolNodes>().AddSingleton<SmtpTransport>();
         services.AddSingleton<UnbouncedMail>().AddSingleton<ForwardingBudgets>();
@@ -57,7 +58,7 @@ internal static class SendingServices
         provider.GetRequiredService<ILoggerFactory>())
     {
         Sealer = provider.GetRequiredService<ArcSealer>(),
-    }.FollowNotices();
+    }.Use(provider.GetRequiredService<ProfileCache>());
 
     private static PolicyTransport Transport(IServiceProvider provider)
     {

@@ -1,6 +1,7 @@
 using System.Text;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
@@ -10,11 +11,10 @@ using MailCluster.Shared.Tracing;
 namespace MailCluster.Messages;
 
 /// <summary>Adds a message's subject to the trace, for each of its tenants that has turned that on.</summary>
-/// <param name="recording">The ids of those tenants.</param>
-internal sealed class SubjectRecorder(OwnerCache recording, AccountDirectory directory, MailTrace trace)
+internal sealed class SubjectRecorder(MailProfiles profiles, AccountDirectory directory, MailTrace trace)
 {
     public ValueTask RecordAsync(AcceptedMessage message) =>
-        trace.IsOn && recording.MayBeUsed ? RecordForTenantsAsync(message) : ValueTask.CompletedTask;
+        trace.IsOn ? RecordForTenantsAsync(message) : ValueTask.CompletedTask;
 
     private static string SubjectOf(ReadOnlySpan<byte> head)
     {
@@ -33,13 +33,13 @@ internal sealed class SubjectRecorder(OwnerCache recording, AccountDirectory dir
     {
         try
         {
-            if (await recording.IsUsedAsync()
-                && await recording.FilterAsync(await TenantsOfAsync(message)) is { Count: > 0 } tenants
+            var concerned = await TenantsOfAsync(message);
+            if (await profiles.FilterAsync(concerned, static one => one.RecordsSubjects) is { Count: > 0 } tenants
                 && SubjectOf(message.Head.Span) is { Length: > 0 } subject)
             {
                 foreach (var tenant in tenants)
                 {
-                    trace.Add(SubjectEntry.Of(message.Body, new TenantId(tenant), subject));
+                    trace.Add(SubjectEntry.Of(message.Body, tenant, subject));
                 }
             }
         }
@@ -50,9 +50,9 @@ internal sealed class SubjectRecorder(OwnerCache recording, AccountDirectory dir
     }
 
     /// <summary>The envelope sender does not count, because anybody can forge it.</summary>
-    private async ValueTask<List<long>> TenantsOfAsync(AcceptedMessage message)
+    private async ValueTask<List<TenantId>> TenantsOfAsync(AcceptedMessage message)
     {
-        List<long> tenants = message.Envelope.User is { } user ? [user.Tenant.Value] : [];
+        List<TenantId> tenants = message.Envelope.User is { } user ? [user.Tenant] : [];
         var ofJunk = message.ExtraRows.Select(static row => row.Remote?.ForwardedBy ?? row.Envelope.Recipient)
             .Select(static address => address[(address.LastIndexOf('@') + 1)..]);
         foreach (var domain in message.Envelope.Recipients.Select(static to => to.Path.Domain).OfType<string>()
@@ -60,7 +60,7 @@ internal sealed class SubjectRecorder(OwnerCache recording, AccountDirectory dir
         {
             if (await directory.FindTenantAsync(domain, CancellationToken.None) is { } tenant)
             {
-                tenants.Add(tenant.Value);
+                tenants.Add(tenant);
             }
         }
 

@@ -83,7 +83,7 @@ internal sealed class MailFeatures
     {
         await _world.WaitAsync(_holdTime);
         Held = null;
-        _world.Nodes.ForEach(static node => node.Parts?.Settings?.HeldMailboxes.Clear());
+        _world.Nodes.ForEach(static node => node.Parts?.Settings?.Cache.Clear());
     }
 
     /// <summary>Checks a delivered copy at its commit.</summary>

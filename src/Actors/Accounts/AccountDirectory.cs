@@ -1,4 +1,5 @@
 using System.Net;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
@@ -24,20 +25,28 @@ public sealed class AccountDirectory : IDisposable
     private readonly AccountOptions _options;
     private readonly AccountMetrics _metrics;
     private readonly DirectoryCache _cache;
+    private readonly ProfileCache[] _ownCaches = [];
 
     public AccountDirectory(IDirectoryStore store, AccountOptions options, TimeProvider time, AccountMetrics metrics)
-        : this(store, null, options, time, metrics)
-    {
-    }
-
-    /// <inheritdoc cref="DirectoryCache(IDirectoryStore, INameLookup?, AccountOptions, TimeProvider, AccountMetrics)"/>
-    internal AccountDirectory(
-        IDirectoryStore store, INameLookup? sets, AccountOptions options, TimeProvider time, AccountMetrics metrics)
     {
         _store = store;
         _options = options;
         _metrics = metrics;
-        _cache = new(store, sets, options, time, metrics);
+        _ownCaches = [NewCache(options.NameCacheEntries), NewCache(options.DomainCacheEntries)];
+        _cache = new(store, null, _ownCaches[0], _ownCaches[1], metrics);
+        store.Noticed += OnNoticed;
+
+        ProfileCache NewCache(int entries) => new(entries * ProfileCache.BytesPerAccount, options.NameLifetime, time);
+    }
+
+    /// <summary>Uses the node's cache instead of its own.</summary>
+    internal AccountDirectory(
+        IDirectoryStore store, INameLookup? sets, AccountOptions options, ProfileCache cache, AccountMetrics metrics)
+    {
+        _store = store;
+        _options = options;
+        _metrics = metrics;
+        _cache = new(store, sets, cache, cache, metrics);
     }
 
     /// <summary>If null, all mail for hosted domains is local.</summary>
@@ -264,7 +273,9 @@ public sealed class AccountDirectory : IDisposable
     private AliasExpansion NewExpansion(TenantId tenant, ProvedSender? sender = null) =>
         new(tenant, _options.AliasDepthMax, _options.AliasTargetsMax) { Sender = sender };
 
-    public void Dispose() => _cache.Dispose();
+    private void OnNoticed(string name) => Array.ForEach(_ownCaches, cache => cache.Apply([OldNotices.Parse(name)]));
+
+    public void Dispose() => _store.Noticed -= OnNoticed;
 
     /// <summary>
     /// Decides which addresses are a user's own: the login address with or without a tag, and the aliases of the user's

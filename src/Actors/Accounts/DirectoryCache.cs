@@ -1,50 +1,39 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Accounts;
 
 /// <summary>
-/// Keeps the names and domains of the store in bounded caches, including negative results. A directory change
-/// invalidates the entries of its domain, and all entries expire after <see cref="AccountOptions.NameLifetime"/>.
+/// Looks up names and domains through the <see cref="ProfileCache"/>, and reads those that it lacks as sets.
 /// </summary>
 /// <remarks>The methods throw <see cref="StoreUnavailableException"/>.</remarks>
-internal sealed class DirectoryCache : IDisposable
+internal sealed class DirectoryCache
 {
-    private readonly IDirectoryStore _store;
     private readonly INameLookup? _sets;
     private readonly AccountMetrics _metrics;
-    private readonly BoundedCache<AddressName, NameEntry> _names;
-    private readonly BoundedCache<string, DomainRecord?> _domains;
-
-    // Entry 0 has the first two domains in name order, and entry 1 the host's first domain.
-    private readonly BoundedCache<int, ImmutableArray<DomainRecord>> _first;
+    private readonly ProfileTable<AddressName, NameEntry> _names;
+    private readonly ProfileTable<string, DomainRecord?> _domains;
+    private readonly ProfileTable<DomainList, ImmutableArray<DomainRecord>> _first;
 
     /// <param name="sets">Null for a store in this process, which reads each name when it is needed.</param>
+    /// <param name="ofDomains">In a node, it is the same cache as that of the names.</param>
     public DirectoryCache(
-        IDirectoryStore store, INameLookup? sets, AccountOptions options, TimeProvider time, AccountMetrics metrics)
+        IDirectoryStore store, INameLookup? sets, ProfileCache ofNames, ProfileCache ofDomains, AccountMetrics metrics)
     {
-        (_store, _sets) = (store, sets);
+        _sets = sets;
         _metrics = metrics;
-        _names = new(options.NameCacheEntries, options.NameLifetime, time);
-        _domains = new(options.DomainCacheEntries, options.NameLifetime, time);
-        _first = new(4, options.NameLifetime, time);
-        store.Noticed += Drop;
+        _names = DirectoryTables.Names(ofNames, store);
+        _domains = DirectoryTables.Domains(ofDomains, store);
+        _first = DirectoryTables.Lists(ofDomains, store);
     }
 
-    public void Dispose() => _store.Noticed -= Drop;
+    public async ValueTask<DomainRecord?> HostDomainAsync(CancellationToken cancellationToken) =>
+        (await _first.GetAsync(DomainList.FirstOfHost, cancellationToken)).FirstOrDefault();
 
-    public async ValueTask<DomainRecord?> HostDomainAsync(CancellationToken cancellationToken)
-    {
-        if (!_first.TryGet(1, out var first))
-        {
-            var version = _first.Version;
-            first = await _store.FindHostDomainAsync(cancellationToken) is { } found ? [found] : [];
-            _first.Set(1, first, version);
-        }
-
-        return first.FirstOrDefault();
-    }
+    public ValueTask<ImmutableArray<DomainRecord>> FirstDomainsAsync(CancellationToken cancellationToken) =>
+        _first.GetAsync(DomainList.FirstTwo, cancellationToken);
 
     /// <inheritdoc cref="PrefetchAsync(IEnumerable{AddressName}, NameUse, CancellationToken)"/>
     public ValueTask<NameSet?> PrefetchAsync(AddressName name, NameUse use, CancellationToken cancellationToken) =>
@@ -64,12 +53,12 @@ internal sealed class DirectoryCache : IDisposable
         var read = await _sets.ReadAsync(missing, use, cancellationToken);
         foreach (var (domain, found) in read.Domains)
         {
-            _domains.Set(domain, found, versions.Domains);
+            _domains.Fill(domain, found, versions.Domains);
         }
 
         foreach (var (name, entry) in read.Names.Where(each => read.Domains[each.Key.Domain] is not null))
         {
-            _names.Set(name, entry, versions.Names);
+            Keep(name, entry, versions.Names);
         }
 
         return read;
@@ -121,28 +110,16 @@ internal sealed class DirectoryCache : IDisposable
 
         _metrics.NameFound(cached: false);
         var version = _names.Version;
-        var alias = await _store.FindAliasAsync(name.LocalPart, name.Domain, cancellationToken);
-        var account = await _store.FindAccountAsync(name.LocalPart, name.Domain, cancellationToken);
-        var entry = NameEntry.Of(name, alias, account);
-        _names.Set(name, entry, version);
+        var entry = await _names.Read(name, cancellationToken);
+        Keep(name, entry, version);
         return entry;
     }
 
     public ValueTask<DomainRecord?> FindDomainAsync(string domain, NameSet? read, CancellationToken stop) =>
         read is not null && read.Domains.TryGetValue(domain, out var one) ? new(one) : FindDomainAsync(domain, stop);
 
-    public async ValueTask<DomainRecord?> FindDomainAsync(string domain, CancellationToken cancellationToken)
-    {
-        if (_domains.TryGet(domain, out var held))
-        {
-            return held;
-        }
-
-        var version = _domains.Version;
-        var found = await _store.FindDomainAsync(domain, cancellationToken);
-        _domains.Set(domain, found, version);
-        return found;
-    }
+    public ValueTask<DomainRecord?> FindDomainAsync(string domain, CancellationToken cancellationToken) =>
+        _domains.GetAsync(domain, cancellationToken);
 
     private static AddressName[] FormsOf(AddressName name, NameUse use) => use == NameUse.Login ? [name]
         : name.TryWithoutTag(out var untagged) ? [name, untagged, name.CatchAll] : [name, name.CatchAll];
@@ -168,48 +145,10 @@ internal sealed class DirectoryCache : IDisposable
             form.IsNobodys ? NameEntry.Absent : _names.TryGet(form, out var held) ? held : null;
     }
 
-    public async ValueTask<ImmutableArray<DomainRecord>> FirstDomainsAsync(CancellationToken cancellationToken)
+    /// <summary>The key shares its strings with the account, which saves a tenth of the account's memory.</summary>
+    private void Keep(AddressName name, NameEntry entry, long version)
     {
-        if (_first.TryGet(0, out var held))
-        {
-            return held;
-        }
-
-        var version = _first.Version;
-        var found = await _store.ListDomainsAsync(null, 2, cancellationToken);
-        _first.Set(0, found, version);
-        return found;
-    }
-
-    private void Drop(string domain)
-    {
-        if (!ChangeTopic.ConcernsUsers(domain))
-        {
-            return;
-        }
-
-        _first.Clear();
-        if (ChangeTopic.TenantOf(domain) is { } tenant)
-        {
-            _domains.RemoveWhere((_, found) => found?.Tenant == tenant);
-            _names.RemoveWhere((_, entry) => entry.Account?.Tenant == tenant || entry.Alias?.Group?.Tenant == tenant);
-            return;
-        }
-
-        if (domain.Length == 0)
-        {
-            _domains.Clear();
-            _names.Clear();
-            return;
-        }
-
-        var folded = DomainName.Fold(domain);
-        var other = DomainName.OtherForm(folded) ?? folded;
-        _domains.Remove(folded);
-        _domains.Remove(other);
-
-        // The members of a group may be in any domain of its tenant.
-        _names.RemoveWhere(
-            (name, entry) => name.Domain == folded || name.Domain == other || entry.Alias?.Group is not null);
+        var localPart = entry.Account?.LocalPart == name.LocalPart ? entry.Account.LocalPart : name.LocalPart;
+        _names.Fill(new(localPart, SharedValues.Of(name.Domain)), entry, version);
     }
 }

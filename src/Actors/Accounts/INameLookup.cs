@@ -26,6 +26,6 @@ internal interface INameLookup
 
 /// <summary>
 /// The names and domains of one read, including those that do not exist. Its reader keeps it, because a concurrent
-/// change of any domain keeps it out of the cache.
+/// change can keep it out of the cache.
 /// </summary>
 internal sealed record NameSet(Dictionary<AddressName, NameEntry> Names, Dictionary<string, DomainRecord?> Domains);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
@@ -20,15 +21,6 @@ namespace MailCluster.Actors.Delivery;
 /// <param name="Domain">A domain of the tenant, in whose name the copies are forwarded.</param>
 internal sealed record ArchiveTarget(TenantId Tenant, string Address, bool IsRemote, string Domain = "");
 
-/// <remarks>The methods throw <see cref="StoreUnavailableException"/>.</remarks>
-internal interface IArchiveStore
-{
-    /// <summary>The ids of the tenants that have an archive.</summary>
-    OwnerCache Tenants { get; }
-
-    ValueTask<ArchiveTarget?> FindAsync(TenantId tenant);
-}
-
 /// <summary>The archive copies of one message.</summary>
 /// <param name="Rows">They must be committed with the message.</param>
 /// <param name="Events">The trace events, also of the copies that are not made.</param>
@@ -41,7 +33,7 @@ internal sealed record ArchivePlan(ImmutableArray<SpoolRow> Rows, List<TraceEven
 /// </summary>
 /// <remarks>The asynchronous methods throw <see cref="StoreUnavailableException"/>.</remarks>
 internal sealed class ArchiveCopies(
-    IArchiveStore store, AccountDirectory directory, MailboxOwners owners, ArchiveLoops loops, ISpoolStore spool,
+    MailProfiles profiles, AccountDirectory directory, ArchiveLoops loops, ISpoolStore spool,
     MailTrace trace, TimeProvider time, ILoggerFactory logs)
 {
     /// <summary>The local part that names the forwarder in the trace and in Delivered-To. It needs no user.</summary>
@@ -57,16 +49,13 @@ internal sealed class ArchiveCopies(
     // Limits the log to one line in an hour for each tenant.
     private readonly BoundedCache<TenantId, bool> _logged = new(LoggedMax, TimeSpan.FromHours(1), time);
 
-    /// <summary>False if it is known without I/O that no tenant has an archive.</summary>
-    public bool MayBeUsed => store.Tenants.MayBeUsed;
-
     /// <summary>Returns why the tenant's copies cannot go to this address now, or null if they can.</summary>
     public async ValueTask<string?> FindProblemAsync(ArchiveTarget target) => (await ResolveAsync(target)).Problem;
 
     /// <summary>Returns null if none of the message's tenants has an archive.</summary>
     public async ValueTask<ArchivePlan?> PlanAsync(AcceptedMessage message)
     {
-        if (!await store.Tenants.IsUsedAsync() || await TargetsAsync(await TenantsOfAsync(message)) is not [_, ..] all)
+        if (await TargetsAsync(await TenantsOfAsync(message)) is not [_, ..] all)
         {
             return null;
         }
@@ -200,7 +189,7 @@ internal sealed class ArchiveCopies(
         ];
         foreach (var mailbox in mailboxes)
         {
-            tenants.Add((await owners.FindAsync(mailbox))?.Tenant ?? default);
+            tenants.Add((await profiles.FindAsync(mailbox))?.Tenant ?? default);
         }
 
         return tenants;
@@ -209,9 +198,9 @@ internal sealed class ArchiveCopies(
     private async ValueTask<List<ArchiveTarget>> TargetsAsync(IEnumerable<TenantId> tenants)
     {
         List<ArchiveTarget> targets = [];
-        foreach (var tenant in await store.Tenants.FilterAsync(tenants.Select(static id => id.Value)))
+        foreach (var tenant in await profiles.FilterAsync(tenants, static profile => profile.Archive is not null))
         {
-            if (await store.FindAsync(new(tenant)) is { } target)
+            if (await profiles.GetAsync(tenant) is { Archive: { } target })
             {
                 targets.Add(target);
             }

@@ -5,6 +5,7 @@ using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Scheduling;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Sharing;
@@ -31,9 +32,12 @@ internal static class DeliveryServices
         .AddSingleton<DeliveryFeatures>().AddSingleton<DeliveryMetrics>().AddSingleton<SpoolMetrics>()
         .AddSingleton<LocalCopies>().AddSingleton<SentCopies>().AddSingleton<ArchiveCopies>()
         .AddSingleton<ArchiveLoops>().AddSingleton<SpooledInvitations>().AddSingleton<SchedulingMetrics>()
-        .AddSingleton<MailboxQuotas>().AddSingleton<QuotaMetrics>().AddSingleton<MailboxOwners>()
+        .AddSingleton<HeldMailboxes>().AddSingleton<QuotaMetrics>().AddSingleton<MailboxOwners>()
         .AddSingleton<HostedCopies>().AddSingleton<GatewayReturns>()
         .AddSingleton<QuarantineSize>().AddSingleton<Rerouting>().AddFilters(hostName).AddOutgoing(hostName)
+        .AddSingleton(static node => new MailboxQuotas(
+            node.Get<IQuotaStore>(), node.Get<MailProfiles>(), node.Get<QuotaPolicy>(), node.Get<TimeProvider>(),
+            node.Get<QuotaMetrics>()))
         .AddSingleton(static node => new Spool(
             node.Get<ActorSystem>(), node.Get<MailboxRegion>(), node.Get<ISpoolStore>(), node.Get<SpoolOptions>(),
             node.Get<SpoolMetrics>(), node.Get<ILoggerFactory>(), node.Get<MailTrace>(), node.Get<ElsewhereRows>(),
@@ -52,7 +56,10 @@ internal static class DeliveryServices
 
     private static IServiceCollection AddOutgoing(this IServiceCollection services, string hostName) => services
         .AddSingleton<SendingPolicy>().AddSingleton<SendingMetrics>().AddSingleton<OutboundMetrics>()
-        .AddSingleton<Delegations>().AddSingleton<LimitNotices>().AddSingleton<AutoResponder>()
+        .AddSingleton<Delegations>().AddSingleton<LimitNotices>()
+        .AddSingleton(static node => new AutoResponder(
+            node.Get<ActorSystem>(), node.Get<IAutoReplyStore>(), node.Get<MailProfiles>(), node.Get<SenderReports>(),
+            node.Get<Spool>(), node.Get<ILoggerFactory>()))
         .AddSingleton<DeliveryAnswers>().AddSingleton(static node => new OutboundTells(node.GetService<EntityRelay>()))
         .AddSingleton<ForwardedSenders>()
         .AddSingleton(static node => new RecipientRoutes(

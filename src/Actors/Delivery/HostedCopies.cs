@@ -108,7 +108,7 @@ internal sealed class HostedCopies(
         var copies = rerouting.CopiesOf(
             row with { Envelope = row.Envelope with { Others = null } }, to, row.Envelope.Recipient,
             remote.LocalHops + 1);
-        if (archive.MayBeUsed && row.Envelope.Origin!.Kind is OriginKind.User or OriginKind.Host or OriginKind.Outsider)
+        if (row.Envelope.Origin!.Kind is OriginKind.User or OriginKind.Host or OriginKind.Outsider)
         {
             copies = copies.AddRange(await archive.OfRedirectAsync(row, to, from, []));
         }

@@ -43,7 +43,7 @@ internal sealed class MailPlanner(
             plan = plan with { Message = message with { ExtraRows = message.ExtraRows.Add(row) } };
         }
 
-        plan = features.Archive.MayBeUsed ? plan with { Archive = await features.Archive.PlanAsync(received) } : plan;
+        plan = plan with { Archive = await features.Archive.PlanAsync(received) };
         command = plan.Filtered?.Filings is { } filings ? command with { Filings = filings } : command;
         return NeedsSpool(plan) ? plan
             : plan with { Direct = await features.Copies.PrepareAsync(message, command, plan.Mailboxes) };

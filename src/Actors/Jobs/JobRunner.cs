@@ -33,9 +33,12 @@ internal sealed class JobRunner(TimeProvider time, ILogger log, IJobStore? store
         return this;
     }
 
-    /// <param name="domain">Empty if the change belongs to no single domain.</param>
-    public void OnDirectoryChanged(string domain) => Wake(loop => loop.Job.Trigger == JobTrigger.AnyChange
-        || (loop.Job.Trigger == JobTrigger.Settings && ChangeTopic.IsTopic(domain)));
+    public void OnNoticed(ImmutableArray<Notice> notices) => Wake(loop => loop.Job.Trigger switch
+    {
+        JobTrigger.AnyChange => notices.Any(static notice => notice.Kind != NoticeKind.Account),
+        JobTrigger.Settings => notices.Any(static notice => notice.ConcernsJobs),
+        _ => false,
+    });
 
     /// <summary>Shards move when a node drains or dies, so that node's jobs may be free now.</summary>
     public void OnShardsMoved() => Wake(static loop => loop.Job.Scope == JobScope.Shard || loop.IsStandby);

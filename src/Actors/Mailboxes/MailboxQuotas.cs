@@ -1,4 +1,5 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
@@ -50,37 +51,46 @@ public sealed class MailboxQuotas : IDisposable
 
     private readonly IQuotaStore _store;
     private readonly QuotaMetrics _metrics;
-    private readonly BoundedCache<MailboxId, MailboxQuota?> _quotas;
+    private readonly ProfileTable<MailboxId, AccountProfile?> _profiles;
+    private readonly ProfileCache? _ownCache;
     private readonly BoundedCache<MailboxId, long> _justRead;
     private volatile QuotaPolicy _policy;
 
     public MailboxQuotas(IQuotaStore store, QuotaPolicy policy, TimeProvider time, QuotaMetrics metrics)
+        : this(store, null, policy, time, metrics)
+    {
+    }
+
+    /// <param name="profiles">If null, the limits are read from the store into a cache of their own.</param>
+    internal MailboxQuotas(
+        IQuotaStore store, MailProfiles? profiles, QuotaPolicy policy, TimeProvider time, QuotaMetrics metrics)
     {
         _store = store;
         _policy = policy;
         _metrics = metrics;
-        _quotas = new(policy.CacheEntries, policy.CacheLifetime, time);
         _justRead = new(JustReadMax, TimeSpan.FromSeconds(1), time);
         Tenants = new TenantQuotaCache(store, time);
-        store.Changed += _quotas.Clear;
+        if (profiles is not null)
+        {
+            _profiles = profiles.Accounts;
+            return;
+        }
+
+        _ownCache = new((long)policy.CacheEntries * ProfileEntry.Overhead, policy.CacheLifetime, time);
+        _profiles = new(_ownCache, "limits")
+        {
+            Read = ReadLimitsAsync, DependsOn = static (_, _) => [], SizeOf = static (_, _) => default,
+        };
+        store.Changed += ClearOwnCache;
     }
 
     /// <summary>Returns a mailbox's limits, or null if it does not exist.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask<MailboxQuota?> FindAsync(MailboxId mailbox, CancellationToken cancellationToken)
-    {
-        if (_quotas.TryGet(mailbox, out var held))
-        {
-            return held;
-        }
+    public async ValueTask<MailboxQuota?> FindAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
+        QuotaOf(await _profiles.GetAsync(mailbox, cancellationToken));
 
-        var version = _quotas.Version;
-        var levels = await _store.FindAsync(new LimitTarget.Mailbox(mailbox), cancellationToken);
-        return Fill(mailbox, levels, version);
-    }
-
-    /// <summary>Take it before a read whose results go to <see cref="Fill"/>.</summary>
-    internal long Version => _quotas.Version;
+    /// <summary>Increases whenever limits may have changed.</summary>
+    internal long Version => _profiles.Version;
 
     internal TenantQuotaCache Tenants { get; }
 
@@ -91,17 +101,6 @@ public sealed class MailboxQuotas : IDisposable
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     internal Task PrefetchAsync(IEnumerable<MailboxId> mailboxes) => ReadGroup.ReadAllAsync(
         mailboxes.Where(mailbox => Held(mailbox) is null), mailbox => FindAsync(mailbox, CancellationToken.None));
-
-    internal MailboxQuota? Fill(MailboxId mailbox, LimitLevels? levels, long version)
-    {
-        var quota = levels is null ? null : new MailboxQuota(levels.Name, Of(levels), levels.Total)
-        {
-            Move = levels.Move,
-            Language = levels.Language,
-        };
-        _quotas.Set(mailbox, quota, version);
-        return quota;
-    }
 
     /// <summary>Returns the effective limits. Values that no level sets come from the configuration.</summary>
     public EffectiveLimits Of(LimitLevels levels) => ByParty(levels).InForce;
@@ -193,16 +192,29 @@ public sealed class MailboxQuotas : IDisposable
         return octets;
     }
 
-    public void Dispose() => _store.Changed -= _quotas.Clear;
+    public void Dispose() => _store.Changed -= ClearOwnCache;
 
-    internal void Forget(MailboxId mailbox) => _quotas.Remove(mailbox);
-
-    internal void Reload(QuotaPolicy policy)
-    {
-        _policy = policy;
-        _quotas.Clear();
-    }
+    internal void Reload(QuotaPolicy policy) => _policy = policy;
 
     /// <summary>Returns the cached limits, or null if they are not in the cache.</summary>
-    internal MailboxQuota? Held(MailboxId mailbox) => _quotas.TryGet(mailbox, out var held) ? held : null;
+    internal MailboxQuota? Held(MailboxId mailbox) => _profiles.TryGet(mailbox, out var held) ? QuotaOf(held) : null;
+
+    private MailboxQuota? QuotaOf(AccountProfile? profile)
+    {
+        if (profile is null)
+        {
+            return null;
+        }
+
+        var levels = profile.Terms.Levels;
+        return new(profile.Address, Of(levels), levels.Total) { Move = levels.Move, Language = levels.Language };
+    }
+
+    private async ValueTask<AccountProfile?> ReadLimitsAsync(MailboxId mailbox, CancellationToken cancellationToken)
+    {
+        var levels = await _store.FindAsync(new LimitTarget.Mailbox(mailbox), cancellationToken);
+        return levels is null ? null : new(levels.Name, new(default, levels));
+    }
+
+    private void ClearOwnCache() => _ownCache?.Clear();
 }

@@ -86,7 +86,7 @@ internal sealed class ForwardingBudgets(
         var (now, isUser) = (time.GetUtcNow(), charge.User != default);
         var tenant = (isUser ? (await owners.FindAsync(charge.User.Mailbox))?.Tenant : null) ?? charge.Tenant;
         var rules = await policy.GetAsync(tenant);
-        var own = isUser ? await policy.OfUserAsync(rules, charge.User) : null;
+        var own = isUser ? await policy.OfUserAsync(charge.User) : null;
         List<StoreOperation.CountSent> limits =
         [
             isUser

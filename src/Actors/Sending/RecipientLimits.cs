@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
@@ -9,10 +10,11 @@ namespace MailCluster.Actors.Sending;
 /// Applies the limits on the remote recipients of a user and of a tenant. The counts are raised and checked by the
 /// commit that accepts the message, so they are exact on any number of nodes.
 /// </summary>
-internal sealed class RecipientLimits(SendingPolicy policy, IOutboundStore store, TimeProvider time)
+internal sealed class RecipientLimits(
+    SendingPolicy policy, MailProfiles profiles, IOutboundStore store, TimeProvider time)
 {
-    /// <summary>The accounts whose mail is held because of complaints. Null if the host holds none.</summary>
-    public OwnerCache? Stopped { get; init; }
+    /// <summary>False if the host holds no mail because of complaints.</summary>
+    public bool HoldsForComplaints { get; init; }
 
     /// <summary>A tenant's count is stored like a user's, under a negative id far from any account's.</summary>
     public static AccountId CounterOf(TenantId tenant) => SentCounters.OwnMailOf(tenant);
@@ -28,7 +30,7 @@ internal sealed class RecipientLimits(SendingPolicy policy, IOutboundStore store
         }
 
         var rules = await policy.GetAsync(tenant);
-        var own = await policy.OfUserAsync(rules, user);
+        var own = await policy.OfUserAsync(user);
         var now = time.GetUtcNow();
         return
         [
@@ -45,7 +47,7 @@ internal sealed class RecipientLimits(SendingPolicy policy, IOutboundStore store
 
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<bool> IsStoppedAsync(AccountId user) =>
-        Stopped is not null && await Stopped.ContainsAsync(user.Value);
+        HoldsForComplaints && await profiles.FindAsync(user.Mailbox) is { IsHeldForComplaints: true };
 
     /// <summary>Finds out which limit made the store refuse these counts, and records that in the metrics.</summary>
     public async ValueTask<SendingLimit> ExplainAsync(ImmutableArray<StoreOperation> refused, int recipients)

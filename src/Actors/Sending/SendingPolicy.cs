@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
@@ -11,34 +12,34 @@ using MailCluster.Shared.Text;
 namespace MailCluster.Actors.Sending;
 
 /// <summary>
-/// Caches the stored settings of outgoing mail. They are read at their first use, and again at the first use after any
-/// node has changed them.
+/// Gives the settings of outgoing mail, from the host's cached rules and the profiles of tenants, domains and users.
 /// </summary>
-internal sealed class SendingPolicy : IDisposable
+internal sealed class SendingPolicy
 {
-    private const int EntriesMax = 20_000;
+    private const int BytesPerRule = 400;
 
-    private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(10);
-
-    private readonly ISendingStore _store;
     private readonly AccountDirectory _directory;
-    private readonly BoundedCache<TenantId, SendingRules> _tenants;
-    private readonly BoundedCache<AccountId, Dictionary<string, string>> _users;
-    private readonly BoundedCache<AccountId, ImmutableArray<SendAsGrant>> _grants;
-    private Lazy<Task<SendingRules?>> _reading;
+    private readonly MailProfiles _profiles;
+    private readonly SendAsGrants _grants;
+    private readonly ProfileTable<TenantId, SendingRules> _ofHost;
     private volatile SendingRules _last;
 
     public SendingPolicy(
-        ISendingStore store, AccountDirectory directory, OutboundOptions options, SendingMetrics metrics,
-        TimeProvider time)
+        ISendingStore store, AccountDirectory directory, MailProfiles profiles, OutboundOptions options,
+        SendingMetrics metrics)
     {
-        (_store, _directory, Metrics) = (store, directory, metrics);
-        _tenants = new(EntriesMax, Lifetime, time);
-        (_users, _grants) = (new(EntriesMax, Lifetime, time), new(EntriesMax, Lifetime, time));
+        _directory = directory;
+        _profiles = profiles;
+        _grants = new(store, profiles);
+        Metrics = metrics;
         Configured = ConfiguredBy(options);
         _last = new SendingRules { Configured = Configured };
-        _reading = new(ReadAsync);
-        store.Changed += Drop;
+        _ofHost = new(profiles.Cache, "sending rules")
+        {
+            Read = async (_, cancel) => await store.ReadRulesAsync(cancel) with { Configured = Configured },
+            DependsOn = static (_, rules) => DependenciesOf(rules),
+            SizeOf = static (_, rules) => new(BytesPerRule * (rules.Pools.Count + rules.Destinations.Count)),
+        };
     }
 
     public SendingMetrics Metrics { get; }
@@ -50,48 +51,39 @@ internal sealed class SendingPolicy : IDisposable
     public SendingRules Current => Fresh ?? _last;
 
     /// <summary>Like <see cref="Current"/>, but null while the rules are being read.</summary>
-    public SendingRules? Fresh =>
-        Read() is { IsCompletedSuccessfully: true } read && read.GetAwaiter().GetResult() is { } rules
-            ? _last = rules : null;
+    public SendingRules? Fresh
+    {
+        get
+        {
+            if (!_ofHost.TryGet(default, out _))
+            {
+                _ = RefreshAsync();
+            }
 
-    /// <summary>Take them before <see cref="Fresh"/>, and before a read whose results go to Fill.</summary>
-    public (long Tenants, long Users) Versions => (_tenants.Version, _users.Version);
+            return _ofHost.TryGet(default, out var rules) ? rules : null;
+        }
+    }
 
-    public void Fill(TenantId tenant, SendingRules rules, long version) => _tenants.Set(tenant, rules, version);
-
-    public void Fill(AccountId user, Dictionary<string, string> values, long version) =>
-        _users.Set(user, values, version);
-
-    /// <summary>Returns the rules that hold for a tenant, or for tenant 0 those of the host.</summary>
+    /// <summary>Returns the rules for a tenant without those of its domains, or for tenant 0 the host's.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<SendingRules> GetAsync(TenantId tenant)
     {
-        if (!_tenants.TryGet(tenant, out var rules))
+        var rules = await _ofHost.GetSharedAsync(default, CancellationToken.None);
+        _last = rules;
+        if (tenant == default || await _profiles.GetAsync(tenant) is not { Sending: { } values })
         {
-            var version = _tenants.Version;
-            _last = rules = await Read() ?? throw new StoreUnavailableException("The sending settings cannot be read.");
-            _tenants.Set(tenant, rules = await _store.WithTenantAsync(rules, tenant, CancellationToken.None), version);
+            return rules;
         }
 
-        return rules;
+        return rules with { Tenants = new(rules.Tenants) { [tenant] = SettingLines.Parse(values) } };
     }
 
-    /// <summary>Returns a user's own limits, or null if no user has any.</summary>
+    /// <summary>Returns a user's own limits, or null if there are none.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask<IReadOnlyDictionary<string, string>?> OfUserAsync(SendingRules rules, AccountId user)
+    public async ValueTask<IReadOnlyDictionary<string, string>?> OfUserAsync(AccountId user)
     {
-        if (!rules.HasUserValues)
-        {
-            return null;
-        }
-
-        if (!_users.TryGet(user, out var values))
-        {
-            var version = _users.Version;
-            _users.Set(user, values = await _store.ReadUserAsync(user, CancellationToken.None), version);
-        }
-
-        return values;
+        var profile = await _profiles.FindAsync(user.Mailbox);
+        return profile?.Terms.Sending is { } values ? SettingLines.Parse(values) : null;
     }
 
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
@@ -110,12 +102,7 @@ internal sealed class SendingPolicy : IDisposable
             return false;
         }
 
-        if (!_grants.TryGet(user.Account, out var grants))
-        {
-            var version = _grants.Version;
-            _grants.Set(user.Account, grants = await _store.ListGrantsAsync(user.Account, cancellationToken), version);
-        }
-
+        var grants = await _grants.ListAsync(user.Account, cancellationToken);
         var (exact, all) =
             (DomainName.FoldAddress($"{from.LocalPart}@{from.Domain}"), DomainName.FoldAddress($"*@{from.Domain}"));
         List<SendAsGrant> matching = [.. grants.Where(grant => grant.Address == exact || grant.Address == all)];
@@ -144,6 +131,12 @@ internal sealed class SendingPolicy : IDisposable
             rules = await GetAsync(tenant);
         }
 
+        if (rules.Pools.Count > 0 && domain.Length > 0
+            && await _directory.FindHostedAsync(domain, cancellationToken) is { Pools: { } pools } hosted)
+        {
+            rules = rules with { Domains = new() { [domain] = new(hosted.Tenant, SettingLines.Parse(pools)) } };
+        }
+
         // Nobody has asked for the mail to an SRS address to be forwarded, so nobody vouches for it.
         var isSealed = isForwarded && tenant != default && transfer.Signature != SignatureKind.None
             && rules.Of(SendingSetting.ArcSealing, tenant).IsOn;
@@ -158,10 +151,8 @@ internal sealed class SendingPolicy : IDisposable
     public void Reload(OutboundOptions options)
     {
         Configured = ConfiguredBy(options);
-        Drop("");
+        _profiles.Cache.Apply([new(NoticeKind.Host, 0, "", Topics.Mail)]);
     }
-
-    public void Dispose() => _store.Changed -= Drop;
 
     private static string DomainOf(string? address) =>
         string.IsNullOrEmpty(address) ? "" : DomainName.ToAscii(address[(address.LastIndexOf('@') + 1)..]);
@@ -183,44 +174,32 @@ internal sealed class SendingPolicy : IDisposable
         [SendingSetting.ArcSealing.Name] = options.SealsForwardedMail ? SendingSetting.On : SendingSetting.Off,
     };
 
-    /// <summary>Returns the running or finished read. After one has failed, the next call starts another.</summary>
-    private Task<SendingRules?> Read()
+    /// <summary>If the host has pools, its rules list the tenants that use one.</summary>
+    private static Dependency[] DependenciesOf(SendingRules rules)
     {
-        var reading = Volatile.Read(ref _reading);
-        if (reading is { IsValueCreated: true, Value: { IsCompleted: true } done }
-            && (!done.IsCompletedSuccessfully || done.GetAwaiter().GetResult() is null))
+        var host = Dependency.Any(NoticeKind.Host, Topics.Mail);
+        if (rules.Pools.Count == 0)
         {
-            _ = Interlocked.CompareExchange(ref _reading, new(ReadAsync), reading);
+            return [host];
         }
 
-        return Volatile.Read(ref _reading).Value;
+        return
+        [
+            host, Dependency.Any(NoticeKind.Plan),
+            Dependency.Any(NoticeKind.Tenant, Topics.Mail), Dependency.Any(NoticeKind.Tenant, Topics.Limits),
+            Dependency.Any(NoticeKind.Domain, Topics.Mail), Dependency.Any(NoticeKind.Domain, Topics.Limits),
+        ];
     }
 
-    private async Task<SendingRules?> ReadAsync()
+    private async Task RefreshAsync()
     {
         try
         {
-            return await _store.ReadRulesAsync(CancellationToken.None) with { Configured = Configured };
+            _ = await GetAsync(default);
         }
         catch (StoreUnavailableException)
         {
-            return null;
-        }
-    }
-
-    private void Drop(string domain)
-    {
-        if (domain.Length == 0)
-        {
-            Volatile.Write(ref _reading, new(ReadAsync));
-            _users.Clear();
-            _grants.Clear();
-        }
-
-        // A domain that is renamed, moved or removed may have had a pool.
-        if (domain.Length == 0 || _last.Pools.Count > 0)
-        {
-            _tenants.Clear();
+            // The next use starts another read.
         }
     }
 }

@@ -13,16 +13,8 @@ internal sealed record SendAsGrant(string Address, bool IsExternal);
 /// <summary>Reads the stored settings of outgoing mail.</summary>
 internal interface ISendingStore
 {
-    /// <summary>Raised on every node, with the domain whose entries have changed, or empty for anything.</summary>
-    event Action<string> Changed;
-
     /// <summary>Reads the settings of the host and of destinations, and the pools.</summary>
     ValueTask<SendingRules> ReadRulesAsync(CancellationToken cancellationToken);
-
-    /// <summary>Returns the host's rules with the settings of one tenant and its domains added.</summary>
-    ValueTask<SendingRules> WithTenantAsync(SendingRules rules, TenantId tenant, CancellationToken cancellationToken);
-
-    ValueTask<Dictionary<string, string>> ReadUserAsync(AccountId user, CancellationToken cancellationToken);
 
     ValueTask<ImmutableArray<SendAsGrant>> ListGrantsAsync(AccountId user, CancellationToken cancellationToken);
 }
@@ -46,10 +38,6 @@ internal sealed record SendingRules
 
     /// <summary>The tenants that have a pool for themselves or for one of their domains.</summary>
     public HashSet<TenantId> TenantsWithPool { get; init; } = [];
-
-    public bool HasTenantValues { get; init; }
-
-    public bool HasUserValues { get; init; }
 
     private SendingLayer OfConfiguration => new(SendingLevel.Configuration, Configured);
 

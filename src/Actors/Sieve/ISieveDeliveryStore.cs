@@ -7,15 +7,6 @@ namespace MailCluster.Actors.Sieve;
 /// <summary>The reads of a filtered delivery. They throw <see cref="Storage.StoreUnavailableException"/>.</summary>
 internal interface ISieveDeliveryStore
 {
-    /// <summary>Raised on every node after a change. Null means that any owner's scripts may have changed.</summary>
-    event Action<SieveOwner?> Changed;
-
-    /// <summary>Returns whether any user, or else any tenant or the host, has an active script.</summary>
-    ValueTask<bool> IsUsedAsync(bool byUsers);
-
-    /// <summary>Returns those of the mailboxes, or else tenants, with an active script. Tenant 0 is the host.</summary>
-    ValueTask<ImmutableArray<long>> FilterOwnersAsync(bool areUsers, long[] ids);
-
     /// <param name="name">Null for the active script.</param>
     ValueTask<StoredScript?> FindAsync(SieveOwner owner, string? name);
 

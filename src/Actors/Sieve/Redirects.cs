@@ -189,7 +189,7 @@ internal sealed class Redirects(
                 plan, origin, body, mailbox, action.Address, to.Expansion?.TaggedAddressOf(mailbox)));
         }
 
-        if (archive.MayBeUsed && !isHeld)
+        if (!isHeld)
         {
             var copy = RowOf(plan, origin, body, default, action.Address, null);
             plan.Rows.AddRange(await archive.OfRedirectAsync(copy, to, plan.Mailbox.Tenant, plan.Rows));

@@ -1,87 +1,84 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Profiles;
 using MailCluster.Shared;
 using MailCluster.Shared.Sieve;
 
 namespace MailCluster.Actors.Sieve;
 
-/// <summary>Caches which owners have an active script, and the compiled scripts, until they are changed.</summary>
-internal sealed class ScriptCache : IDisposable
+/// <summary>Compiles scripts, and keeps them in the <see cref="ProfileCache"/> until their owner changes.</summary>
+/// <remarks>The asynchronous methods throw <see cref="Storage.StoreUnavailableException"/>.</remarks>
+internal sealed class ScriptCache
 {
-    /// <summary>The estimated memory of all compiled scripts. At the limit, the cache is emptied.</summary>
-    private const long WeightMax = 128 * 1024 * 1024;
-
-    private const int WeightPerScript = 1024;
-    private const int WeightPerByte = 12;
-    private const int WeightPerPattern = 64 * 1024;
+    private const int BytesPerScript = 1024;
+    private const long BytesPerSourceByte = 12;
+    private const long BytesPerPattern = 64 * 1024;
 
     /// <summary>Larger scripts are compiled as heavy work.</summary>
     private const int QuickBytesMax = 16 * 1024;
 
-    private static readonly TimeSpan OwnerLifetime = TimeSpan.FromDays(1);
-
-    private readonly Lock _gate = new();
     private readonly ISieveDeliveryStore _store;
+    private readonly MailProfiles _profiles;
     private readonly HeavyWork _heavy;
-    private readonly OwnerCache _users;
-    private readonly OwnerCache _tenantsAndHost;
-    private readonly Dictionary<SieveOwner, Dictionary<string, Entry>> _compiled = [];
-    private long _version;
-    private long _weight;
+    private readonly ProfileTable<(SieveOwner Owner, string Name), Compiled> _compiled;
 
-    public ScriptCache(ISieveDeliveryStore store, HeavyWork heavy, TimeProvider time)
+    public ScriptCache(ISieveDeliveryStore store, MailProfiles profiles, HeavyWork heavy)
     {
-        (_store, _heavy) = (store, heavy);
-        (_users, _tenantsAndHost) = (NewCache(areUsers: true), NewCache(areUsers: false));
-        store.Changed += OnChanged;
-
-        OwnerCache NewCache(bool areUsers) =>
-            new(() => store.IsUsedAsync(areUsers), ids => store.FilterOwnersAsync(areUsers, ids), OwnerLifetime, time);
+        _store = store;
+        _profiles = profiles;
+        _heavy = heavy;
+        _compiled = new(profiles.Cache, "scripts")
+        {
+            Read = (key, _) => ReadAsync(key.Owner, key.Name, null),
+            DependsOn = static (_, compiled) => compiled.Dependencies,
+            SizeOf = static (_, compiled) => new(compiled.Bytes, CacheShare.Scripts),
+        };
     }
 
-    public OwnerCache Users => _users;
+    /// <summary>Returns false only if the cache knows that no script can apply to the mailbox.</summary>
+    public bool MayFilter(MailboxId mailbox)
+    {
+        if (!_profiles.Accounts.TryGet(mailbox, out var account))
+        {
+            return true;
+        }
 
-    public OwnerCache TenantsAndHost => _tenantsAndHost;
-
-    /// <summary>Returns false only if no script can apply to the mailbox.</summary>
-    public bool MayFilter(MailboxId mailbox) => _tenantsAndHost.MayBeUsed || _users.MayContain(mailbox.Value);
-
-    public void Dispose() => _store.Changed -= OnChanged;
+        return account is not null && (account.HasScript || MayHaveScript(account.Tenant) || MayHaveScript(default));
+    }
 
     /// <summary>Like <see cref="MayFilter"/>, but reads what is not cached.</summary>
-    /// <exception cref="Storage.StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<bool> MayFilterAsync(MailboxId mailbox) =>
-        await _tenantsAndHost.IsUsedAsync() || await _users.ContainsAsync(mailbox.Value);
+        await _profiles.FindAsync(mailbox) is { } account
+        && (account.HasScript
+            || await HasActiveAsync(SieveOwner.Of(account.Tenant))
+            || await HasActiveAsync(SieveOwner.Host));
 
-    /// <summary>Looks up all mailboxes of a message with one query.</summary>
-    /// <exception cref="Storage.StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask PrefetchAsync(ImmutableArray<MailboxId> mailboxes)
-    {
-        if (mailboxes.Length > 1)
-        {
-            _ = await _users.FilterAsync(mailboxes.Select(static mailbox => mailbox.Value));
-        }
-    }
+    /// <summary>Looks up all mailboxes of a message together.</summary>
+    public async ValueTask PrefetchAsync(ImmutableArray<MailboxId> mailboxes) =>
+        _ = await _profiles.FilterAsync(mailboxes, static _ => false);
 
     /// <summary>Returns the owner's active script, or null.</summary>
-    /// <exception cref="Storage.StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask<SieveScript?> FindActiveAsync(SieveOwner owner, HeavyWork.Share share) =>
-        await CacheOf(owner).ContainsAsync(owner.Id) ? await FindAsync(owner, "", share) : null;
+    public async ValueTask<SieveScript?> FindActiveAsync(SieveOwner owner, HeavyWork.Share share)
+    {
+        if (!await HasActiveAsync(owner))
+        {
+            return null;
+        }
+
+        return await FindAsync(owner, "", share);
+    }
 
     /// <param name="name">Empty for the active script.</param>
     /// <param name="share">Null if the caller is heavy work already, and so must not wait for a turn.</param>
-    /// <exception cref="Storage.StoreUnavailableException">The store is unavailable.</exception>
-    public ValueTask<SieveScript?> FindAsync(SieveOwner owner, string name, HeavyWork.Share? share)
+    public async ValueTask<SieveScript?> FindAsync(SieveOwner owner, string name, HeavyWork.Share? share)
     {
-        lock (_gate)
+        if (!_compiled.TryGet((owner, name), out var compiled))
         {
-            if (_compiled.TryGetValue(owner, out var scripts) && scripts.TryGetValue(name, out var entry))
-            {
-                return new(entry.Script);
-            }
+            var version = _compiled.Version;
+            compiled = await ReadAsync(owner, name, share);
+            _compiled.Fill((owner, name), compiled, version);
         }
 
-        return ReadAsync(owner, name, share);
+        return compiled.Script;
     }
 
     /// <summary>A stored script that no longer compiles becomes one that fails with that error when it runs.</summary>
@@ -90,58 +87,50 @@ internal sealed class ScriptCache : IDisposable
             ? script with { Persons = stored.Persons }
             : new(stored.Name, level, [new("error", error!.Line, [], []) { Fault = error.Message }], [], 0);
 
-    private async ValueTask<SieveScript?> ReadAsync(SieveOwner owner, string name, HeavyWork.Share? share)
+    private bool MayHaveScript(TenantId tenant) => !_profiles.Tenants.TryGet(tenant, out var one) || one.HasScript;
+
+    private async ValueTask<bool> HasActiveAsync(SieveOwner owner)
     {
-        var version = Volatile.Read(ref _version);
-        var stored = await _store.FindAsync(owner, name.Length == 0 ? null : name);
-        var script = stored is null ? null
-            : share is null || stored.Content.Length <= QuickBytesMax ? Compile(stored, owner.Level)
-            : await _heavy.RunAsync(share.Value, () => new ValueTask<SieveScript>(Compile(stored, owner.Level)));
-        var weight = WeightPerScript + ((long)WeightPerByte * (stored?.Content.Length ?? 0))
-            + ((long)WeightPerPattern * (script?.Patterns ?? 0));
-        lock (_gate)
+        if (owner.Level == SieveLevel.User)
         {
-            if (version == _version)
-            {
-                Keep(owner, name, new(script, weight));
-            }
+            return await _profiles.FindAsync(new MailboxId(owner.Id)) is { HasScript: true };
         }
 
-        return script;
+        return await _profiles.GetAsync(new TenantId(owner.Id)) is { HasScript: true };
     }
 
-    private void Keep(SieveOwner owner, string name, Entry entry)
+    private async ValueTask<Compiled> ReadAsync(SieveOwner owner, string name, HeavyWork.Share? share)
     {
-        if (_weight + entry.Weight > WeightMax)
+        var dependencies = await ListDependenciesAsync(owner);
+        if (await _store.FindAsync(owner, name.Length == 0 ? null : name) is not { } stored)
         {
-            _compiled.Clear();
-            _weight = 0;
+            return new(null, BytesPerScript, dependencies);
         }
 
-        var scripts = _compiled.TryGetValue(owner, out var known) ? known : _compiled[owner] = [];
-        _weight += scripts.TryAdd(name, entry) ? entry.Weight : 0;
-    }
-
-    private OwnerCache CacheOf(SieveOwner owner) => owner.Level == SieveLevel.User ? _users : _tenantsAndHost;
-
-    private void OnChanged(SieveOwner? changed)
-    {
-        lock (_gate)
+        SieveScript script;
+        if (share is null || stored.Content.Length <= QuickBytesMax)
         {
-            _version++;
-            if (changed is not { } owner)
-            {
-                _weight = 0;
-                _users.Clear();
-                _tenantsAndHost.Clear();
-                _compiled.Clear();
-                return;
-            }
-
-            CacheOf(owner).Invalidate(owner.Id);
-            _weight -= _compiled.Remove(owner, out var scripts) ? scripts.Values.Sum(static one => one.Weight) : 0;
+            script = Compile(stored, owner.Level);
         }
+        else
+        {
+            script = await _heavy.RunAsync(share.Value, () => new ValueTask<SieveScript>(Compile(stored, owner.Level)));
+        }
+
+        var bytes = BytesPerScript + (BytesPerSourceByte * stored.Content.Length) + (BytesPerPattern * script.Patterns);
+        return new(script, bytes, dependencies);
     }
 
-    private readonly record struct Entry(SieveScript? Script, long Weight);
+    private async ValueTask<Dependency[]> ListDependenciesAsync(SieveOwner owner)
+    {
+        if (owner.Level != SieveLevel.User)
+        {
+            return [Dependency.Of(new TenantId(owner.Id))];
+        }
+
+        var mailbox = new MailboxId(owner.Id);
+        return AccountProfile.DependenciesOf(mailbox, await _profiles.FindAsync(mailbox));
+    }
+
+    private sealed record Compiled(SieveScript? Script, long Bytes, Dependency[] Dependencies);
 }

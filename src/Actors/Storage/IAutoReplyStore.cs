@@ -40,10 +40,6 @@ public interface IAutoReplyStore
     ValueTask<ImmutableArray<MailboxId>> ListMailboxesAsync(
         DateTimeOffset now, int limit, CancellationToken cancellationToken);
 
-    /// <summary>Leaves out those of the mailboxes that are known to have no reply, or an expired one.</summary>
-    internal ValueTask<ImmutableArray<long>> FilterMailboxesAsync(long[] mailboxes, DateTimeOffset now) =>
-        new(ImmutableArray.Create(mailboxes));
-
     /// <summary>
     /// Sets the reply, or removes it if null. Senders who received the old reply will receive the new one too. Returns
     /// false if the mailbox does not exist.

@@ -23,6 +23,9 @@ public sealed record DomainRecord(DomainId Id, TenantId Tenant, string Name)
 
     /// <summary>The networks of its <see cref="JunkControl.TrustedServers"/>, separated by spaces, or null.</summary>
     internal string? TrustedServers { get; init; }
+
+    /// <summary>The domain's source pools as <see cref="Profiles.SettingLines"/>, or null.</summary>
+    internal string? Pools { get; init; }
 }
 
 /// <param name="Keys">
@@ -134,6 +137,9 @@ public sealed record AccountRecord(
     /// <summary>The name of the user's own plan, or null.</summary>
     internal string? Plan { get; init; }
 
+    /// <summary>The name of the tenant's plan, or null.</summary>
+    internal string? TenantPlan { get; init; }
+
     /// <summary>The person's tokens and sessions from before this time are refused.</summary>
     internal DateTimeOffset? VoidBefore { get; init; }
 
@@ -191,7 +197,7 @@ public interface IDirectoryStore
     /// </summary>
     event Action<string> Changed;
 
-    /// <summary>Like <see cref="Changed"/>, but names a <see cref="ChangeTopic"/> instead of all entries.</summary>
+    /// <summary>Like <see cref="Changed"/>, but names a topic, which begins with "#", instead of all entries.</summary>
     event Action<string> Noticed
     {
         add => Changed += value;

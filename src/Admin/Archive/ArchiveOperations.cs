@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Profiles;
 using MailCluster.Admin.Aliases;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Sending;
@@ -9,13 +10,14 @@ namespace MailCluster.Admin.Archive;
 
 /// <summary>Manages the address that gets a copy of a tenant's incoming and outgoing mail.</summary>
 internal sealed class ArchiveOperations(
-    CallerDirectory lookup, ArchiveStore store, ArchiveCopies copies, AccountDirectory directory, AliasTargets targets)
+    CallerDirectory lookup, ArchiveStore store, ArchiveCopies copies, AccountDirectory directory, AliasTargets targets,
+    MailProfiles profiles)
 {
     private const string What = "The archive address";
 
     public Task<Outcome<ArchiveView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken).RunAsync<ArchiveView>(async tenant =>
-            await store.FindAsync(tenant.Id) is { } target
+            (await profiles.GetAsync(tenant.Id)).Archive is { } target
                 ? new ArchiveView(target.Address, await copies.FindProblemAsync(target)) : new ArchiveView(null, null));
 
     public Task<Refusal?> SetAsync(Caller caller, string name, string address, CancellationToken cancellationToken) =>
@@ -36,7 +38,7 @@ internal sealed class ArchiveOperations(
 
             caller.Warn(target.IsRemote ? await targets.WarningAsync(caller, target.Address, cancellationToken) : null);
             using var audit = caller.Audit("archive.set", tenant.Id, tenant.Name)
-                .Set("address", (await store.FindAsync(tenant.Id))?.Address, target.Address);
+                .Set("address", ((await profiles.GetAsync(tenant.Id)).Archive)?.Address, target.Address);
             await store.SetAsync(tenant.Id, target, cancellationToken);
             return (Refusal?)null;
         });
@@ -45,7 +47,7 @@ internal sealed class ArchiveOperations(
         lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync(async tenant =>
         {
             using var audit = caller.Audit("archive.remove", tenant.Id, tenant.Name)
-                .Set("address", (await store.FindAsync(tenant.Id))?.Address, null);
+                .Set("address", ((await profiles.GetAsync(tenant.Id)).Archive)?.Address, null);
             await store.SetAsync(tenant.Id, null, cancellationToken);
             return (Refusal?)null;
         });

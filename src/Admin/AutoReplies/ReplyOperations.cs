@@ -8,7 +8,7 @@ using MailCluster.Frontend.Admin;
 namespace MailCluster.Admin.AutoReplies;
 
 /// <summary>Manages out-of-office replies (RFC 3834).</summary>
-internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore replies, AutoResponder responder)
+internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore replies)
 {
     /// <summary>A reply must fit into the first 64 KiB of a body, even if encoding triples its size.</summary>
     public const int TextOctetsMax = 16 * 1024;
@@ -133,7 +133,6 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
             return Refusal.NotFound("user", account.Address);
         }
 
-        responder.Changed();
         return null;
     }
 }

@@ -1,3 +1,5 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Remote.Signing;
@@ -6,40 +8,35 @@ using MailCluster.Storage.Stores;
 namespace MailCluster.Admin.Discovery;
 
 /// <summary>Caches the settings of domains for discovery requests, which anybody can send.</summary>
-internal sealed class HostedDomains
+internal sealed class HostedDomains(MailProfiles profiles, IDirectoryStore directory, DomainSettingStore settings)
 {
-    private const int DomainsMax = 20_000;
+    private const int BytesPerDomain = 400;
 
-    private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
-
-    private readonly IDirectoryStore _directory;
-    private readonly DomainSettingStore _settings;
-    private readonly TimeProvider _time;
-    private BriefCache<string, DomainSettings?>? _cache;
-
-    public HostedDomains(ISqlEngine engine, IDirectoryStore directory, DomainSettingStore settings, TimeProvider time)
+    private readonly ProfileTable<string, Hosted?> _domains = new(profiles.Cache, "discovery")
     {
-        (_directory, _settings, _time) = (directory, settings, time);
+        Read = async (name, cancellationToken) =>
+        {
+            if (await directory.FindDomainAsync(name, cancellationToken) is not { } found)
+            {
+                return null;
+            }
 
-        // A sender that fetched the old MTA-STS policy under the new id would keep it until it expires.
-        engine.DirectoryChanged += _ => Volatile.Write(ref _cache, null);
-    }
+            var own = await settings.FindAsync(found.Name, cancellationToken);
+            var off = await settings.FindOffAsync(found.Tenant, cancellationToken);
+            var tenant = await profiles.GetAsync(found.Tenant);
+            return new(found, tenant.Plan, own with { Off = off });
+        },
+        DependsOn = static (name, hosted) =>
+        [
+            .. DirectoryTables.DependenciesOf(name, hosted?.Domain), Dependency.OfPlan(hosted?.Plan, Topics.Directory),
+        ],
+        SizeOf = static (name, hosted) => hosted is null ? EntrySize.OfMissing(name) : new(BytesPerDomain),
+    };
 
     /// <summary>Returns null if the domain is not hosted here.</summary>
     /// <exception cref="StoreUnavailableException">The domain is not cached and cannot be read.</exception>
-    public ValueTask<DomainSettings?> FindAsync(string domain, CancellationToken cancellationToken) =>
-        MailAddressText.DomainFault(domain) is not null ? default
-        : LazyInitializer.EnsureInitialized(ref _cache, () => new(DomainsMax, Lifetime, _time))
-            .GetAsync(domain, ReadAsync, cancellationToken);
+    public async ValueTask<DomainSettings?> FindAsync(string domain, CancellationToken cancellationToken) =>
+        (await _domains.GetSharedAsync(domain, cancellationToken))?.Settings;
 
-    private async Task<DomainSettings?> ReadAsync(string domain)
-    {
-        if (await _directory.FindDomainAsync(domain, CancellationToken.None) is not { } found)
-        {
-            return null;
-        }
-
-        var settings = await _settings.FindAsync(found.Name, CancellationToken.None);
-        return settings with { Off = await _settings.FindOffAsync(found.Tenant, CancellationToken.None) };
-    }
+    private sealed record Hosted(DomainRecord Domain, string? Plan, DomainSettings Settings);
 }

@@ -9,7 +9,7 @@ namespace MailCluster.Admin.Exports;
 
 /// <summary>Applies one part of an export's settings to a tenant whose users have been imported.</summary>
 internal sealed class SettingsImportOperations(
-    CallerDirectory lookup, SettingsStore store, SecretProtector secrets, AutoResponder responder)
+    CallerDirectory lookup, SettingsStore store, SecretProtector secrets)
 {
     /// <summary>No part that <see cref="SettingsExport"/> writes has more.</summary>
     private const int RowsMax = 3000;
@@ -42,7 +42,6 @@ internal sealed class SettingsImportOperations(
                 all.Where(static note => note.Problem is null).Select(static note => $"{note.Owner}: {note.Setting}")
                     .ToArray()),
             cancellationToken);
-        responder.Changed();
         return new SettingsImportView(notes);
     }
 

@@ -110,7 +110,7 @@ internal sealed class ForwardingOperations(
 
         using var audit = caller.Audit("forwarding.set", account).Set("targets", alias?.Targets, targets);
         var change = await engine.ChangeAsync(
-            DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
+            DirectoryScope.Of(account), ChangeNotice.Of(account),
             async session =>
             {
                 if (await session.FindAccountAsync(account.Id) is not { } current)

@@ -7,8 +7,7 @@ using MailCluster.Storage.Stores;
 namespace MailCluster.Admin.Languages;
 
 /// <summary>Manages the languages of users and tenants.</summary>
-internal sealed class LanguageOperations(
-    CallerDirectory lookup, LanguageStore store, SystemMail mail, MailboxQuotas quotas)
+internal sealed class LanguageOperations(CallerDirectory lookup, LanguageStore store, SystemMail mail)
 {
     public Task<Outcome<LanguageView>> FindUserAsync(Caller caller, string address, CancellationToken cancel) =>
         lookup.User(caller, Permission.ReadMailbox, address, cancel)
@@ -30,7 +29,6 @@ internal sealed class LanguageOperations(
 
             using var audit = caller.Audit("user.language", user).Set("language", user.Language, tag);
             var change = await store.SetAsync(user, tag, cancel);
-            quotas.Forget(user.Id.Mailbox);
             return Refusal.From(change, "user", address);
         });
 
@@ -54,7 +52,6 @@ internal sealed class LanguageOperations(
                 {
                     using var bookkeeping = new Bookkeeping();
                     await store.SetOfBrowserAsync(user, tag, cancel);
-                    quotas.Forget(user.Id.Mailbox);
                     return null;
                 });
         }

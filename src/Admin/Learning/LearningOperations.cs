@@ -1,4 +1,5 @@
 using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Profiles;
 using MailCluster.Admin.Operations;
 using MailCluster.Intake.JunkControl;
 using MailCluster.Storage.Stores.Learning;
@@ -8,7 +9,7 @@ namespace MailCluster.Admin.Learning;
 /// <summary>Shows what the junk filters have learned, and lets a tenant opt out.</summary>
 internal sealed class LearningOperations(
     CallerDirectory lookup, JunkOptions options, LessonStore lessons, JunkModelStore models, JunkClassifier classifier,
-    FilingStore filings, TimeProvider time)
+    FilingStore filings, MailProfiles profiles, TimeProvider time)
 {
     /// <summary>The doctor command calls this too, without a node.</summary>
     public static async Task<RescueView> ReadRescuesAsync(
@@ -44,7 +45,7 @@ internal sealed class LearningOperations(
         Caller caller, string name, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken).RunAsync<TenantLearningView>(
             async tenant => new TenantLearningView(
-                !await models.OptedOut.ContainsAsync(tenant.Id.Value),
+                await profiles.GetAsync(tenant.Id) is { IsLearningOff: false },
                 classifier.Loaded is { Rates: var rates } && await filings.ReadAsync(tenant.Id, cancellationToken)
                     is var own ? new(own.Filed, own.Rescued, rates.ThresholdOf(tenant.Id), options.Threshold, [])
                     : null));

@@ -11,8 +11,7 @@ namespace MailCluster.Admin.Moves;
 
 /// <summary>Reads and replaces settings for a move. They include secrets, so only the host may do either.</summary>
 internal sealed class MovedSettingOperations(
-    CallerDirectory lookup, MovedSettingStore store, SettingsStore exported, SecretProtector secrets, AuditLog auditLog,
-    AutoResponder responder)
+    CallerDirectory lookup, MovedSettingStore store, SettingsStore exported, SecretProtector secrets, AuditLog auditLog)
 {
     public Task<Outcome<TenantRoster>> ListAsync(Caller caller, string name, CancellationToken cancel) =>
         lookup.Tenant(caller, Permission.ChangeHost, name, cancel).RunAsync<TenantRoster>(
@@ -57,7 +56,6 @@ internal sealed class MovedSettingOperations(
                 "settings", null,
                 all.Where(static note => note.Problem is null).Select(static note => note.Setting).ToArray()),
             cancel);
-        responder.Changed();
         return new SettingsImportView(notes);
     }
 

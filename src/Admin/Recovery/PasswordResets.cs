@@ -67,7 +67,7 @@ internal sealed class PasswordResets(
         using var audit = caller.Audit(person.User is null ? "admin.password" : "user.password", person)
             .Set("recovered", null, true);
         var isReset = await links.UseAsync(
-            link, new ChangeNotice(person.User?.DomainName),
+            link, ChangeNotice.Of(person.User, Topics.Private),
             session => InvitationStore.TrySetKeysAsync(session, person, keys), cancel);
         if (!isReset)
         {

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
@@ -9,7 +10,8 @@ namespace MailCluster.Admin.Trace;
 
 /// <summary>Lists the trace by message, and manages whether it has a tenant's subjects.</summary>
 internal sealed class TracedMessageOperations(
-    CallerDirectory lookup, TraceOperations events, TraceSearch trace, SubjectSettingStore subjects)
+    CallerDirectory lookup, TraceOperations events, TraceSearch trace, SubjectSettingStore subjects,
+    MailProfiles profiles)
 {
     /// <summary>
     /// Each page groups this many of the newest matching events again. A page that began in the middle would take an
@@ -68,13 +70,13 @@ internal sealed class TracedMessageOperations(
     public Task<Outcome<TraceSettings>> GetSettingsAsync(
         Caller caller, string name, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken).RunAsync<TraceSettings>(async tenant =>
-            new TraceSettings(await subjects.Tenants.ContainsAsync(tenant.Id.Value)));
+            new TraceSettings((await profiles.GetAsync(tenant.Id)).RecordsSubjects));
 
     public Task<Outcome<TraceSettings>> SetSettingsAsync(
         Caller caller, string name, TraceSettings settings, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync<TraceSettings>(async tenant =>
         {
-            var old = await subjects.Tenants.ContainsAsync(tenant.Id.Value);
+            var old = (await profiles.GetAsync(tenant.Id)).RecordsSubjects;
             using var audit = caller.Audit("trace.set", tenant.Id, tenant.Name).Set("subjects", old, settings.Subjects);
             await subjects.SetAsync(tenant.Id, settings.Subjects, cancellationToken);
             return settings;
@@ -127,14 +129,15 @@ internal sealed class TracedMessageOperations(
     /// <summary>As in the quarantine, the help desk sees no subjects.</summary>
     private async Task<string?> FindSubjectAsync(Caller caller, TraceEvent first, CancellationToken cancellationToken)
     {
-        if (first.Message == default || !caller.May(Permission.ReadAccess) || !await subjects.Tenants.IsUsedAsync())
+        if (first.Message == default || !caller.May(Permission.ReadAccess)
+            || (caller.Tenant is { } own && await profiles.GetAsync(own) is { RecordsSubjects: false }))
         {
             return null;
         }
 
         foreach (var (tenant, subject) in await trace.FindSubjectsAsync(first.Message, first.Time, cancellationToken))
         {
-            if ((caller.Tenant ?? tenant) == tenant && await subjects.Tenants.ContainsAsync(tenant.Value))
+            if ((caller.Tenant ?? tenant) == tenant && (await profiles.GetAsync(tenant)).RecordsSubjects)
             {
                 return subject;
             }

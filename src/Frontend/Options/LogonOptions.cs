@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using MailCluster.Actors.Profiles;
 using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Options;
@@ -51,6 +52,8 @@ public sealed record LogonOptions(
 
     internal int MaxLinkMailsPerDay { get; init; } = 500;
 
+    internal long CacheSize { get; init; } = ProfileCache.DefaultBytes;
+
     internal static LogonOptions Read(OptionReader reader)
     {
         var options = new LogonOptions(
@@ -79,6 +82,9 @@ public sealed record LogonOptions(
             AdministratorIterations = reader.Number("AdministratorIterations", 600_000, 4096, 10_000_000,
                 "The number of PBKDF2 iterations for administrators' passwords, unless ScramIterations is higher. A "
                 + "login raises a lower stored count."),
+            CacheSize = reader.Size("CacheSize", ProfileCache.DefaultBytes, 16 * 1024 * 1024, long.MaxValue,
+                "The most memory for cached accounts, settings, DKIM keys and compiled Sieve scripts. An account "
+                + "takes about 1 KiB. When the cache is full, the entries that were unused longest are dropped."),
             MaxLinkMailsPerDay = reader.Number("MaxLinkMailsPerDay", 500, 1, 1_000_000,
                 "How many password reset links are mailed for one tenant in 24 hours. Invitations and confirmations "
                 + "of recovery addresses each have the same limit."),

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Profiles;
 using MailCluster.Intake.Inspection;
 using MailCluster.Remote.Origin;
 using MailCluster.Remote.Smtp;
@@ -19,7 +20,7 @@ internal sealed record ContentVerdict(bool IsJunk, string Reason, TenantId? Coun
 /// copies. Copies for remote servers have no Junk folder in which a mistake could be found, so they are not judged.
 /// </summary>
 internal sealed class ClassifierInspector(
-    JunkClassifier classifier, JunkModelStore store, ProfileReader profiles, SenderVerdicts senders, UnseenJunk unseen,
+    JunkClassifier classifier, MailProfiles tenants, ProfileReader profiles, SenderVerdicts senders, UnseenJunk unseen,
     AccountDirectory directory, OriginCheck origin, SmtpClientOptions host, LearningMetrics metrics) : IMessageInspector
 {
     public bool IsActive => classifier.Loaded?.Model is not null;
@@ -98,8 +99,9 @@ internal sealed class ClassifierInspector(
                 .Select(user => new JunkReader(scope.TenantOf(user) ?? default, user)));
         }
 
-        var optedOut = await store.OptedOut.FilterAsync(readers.Select(static reader => reader.Tenant.Value));
-        readers.RemoveAll(reader => optedOut.Contains(reader.Tenant.Value) || !model.Audience.Includes(reader));
+        var optedOut = await tenants.FilterAsync(
+            readers.Select(static reader => reader.Tenant), static tenant => tenant.IsLearningOff);
+        readers.RemoveAll(reader => optedOut.Contains(reader.Tenant) || !model.Audience.Includes(reader));
         return [.. readers.DistinctBy(static reader => reader.User)];
     }
 }

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.BlockLists;
@@ -13,7 +14,7 @@ namespace MailCluster.Intake.JunkControl;
 /// checks are created when the first recipient needs one.
 /// </summary>
 internal sealed class IncomingPolicy(
-    Reloadable<DnsListOptions> lists, Reloadable<GreylistOptions> greylist, ListOwners owners,
+    Reloadable<DnsListOptions> lists, Reloadable<GreylistOptions> greylist, MailProfiles owners,
     AccountDirectory directory, JunkOptions junk, IServiceProvider services)
 {
     public RecipientChecks Recipients => field ??= services.GetRequiredService<RecipientChecks>();
@@ -49,13 +50,8 @@ internal sealed class IncomingPolicy(
             return isUnauthenticated;
         }
 
-        if (!await owners.IsUsedAsync())
-        {
-            return false;
-        }
-
         var tenant = path.Domain is { } domain ? await directory.FindTenantAsync(domain, CancellationToken.None) : null;
         var scope = new ListScope(tenant, verdict.Expansion, neighbour);
-        return (await owners.FilterAsync(scope.OwnersOf(verdict.Mailboxes, verdict.Elsewhere))).Count > 0;
+        return (await owners.WithListsAsync(scope.OwnersOf(verdict.Mailboxes, verdict.Elsewhere))).Count > 0;
     }
 }

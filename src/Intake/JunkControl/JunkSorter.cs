@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Intake.Inspection;
 using MailCluster.Remote.BlockLists;
@@ -34,7 +35,7 @@ internal sealed record JunkSorting(ImmutableArray<SortedCopies> Copies, MessageS
 
 /// <summary>Decides after DATA which copies of a message are delivered, are junk, or go to a quarantine.</summary>
 internal sealed class JunkSorter(
-    AccountDirectory directory, ListOwners owners, SenderListStore senders, QuarantineRows quarantine,
+    AccountDirectory directory, MailProfiles owners, SenderListStore senders, QuarantineRows quarantine,
     Correspondents correspondents, OriginCheck origin, SmtpClientOptions host, PolicyMetrics metrics,
     LearningMetrics learning, JunkClassifier classifier) : IMessageInspector
 {
@@ -70,7 +71,7 @@ internal sealed class JunkSorter(
 
         // The mail of a user meets only the lists of other tenants.
         var inside = message.Envelope.User?.Tenant;
-        var present = await owners.FilterAsync(recipients.Zip(domains)
+        var present = await owners.WithListsAsync(recipients.Zip(domains)
             .Where(to => inside is null || (to.Second?.Tenant ?? inside) != inside
                 || to.First.Expansion is { LeavesTenant: true })
             .SelectMany(to => new ListScope(to.Second?.Tenant, to.First.Expansion, inside)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.BlockLists;
 using MailCluster.Remote.Dns;
@@ -25,7 +26,7 @@ internal sealed record RecipientQuestion(
 /// host comes last, so that it is not asked on behalf of clients that are refused anyway.
 /// </summary>
 internal sealed class RecipientChecks(
-    AccountDirectory directory, ListOwners owners, SenderListStore senders, DnsLists lists, Greylist greylist,
+    AccountDirectory directory, MailProfiles owners, SenderListStore senders, DnsLists lists, Greylist greylist,
     RelayRecipients relays, IDnsLookup dns, SmtpClientOptions host, PolicyMetrics metrics, TimeProvider time)
 {
     public static readonly SmtpReply Blocked = new(550, "5.7.1", "Sender is blocked by the recipient");
@@ -100,7 +101,7 @@ internal sealed class RecipientChecks(
         var (to, sender) = (asked.Verdict, new ClaimedSender(address) { IsVerified = true });
         var scope = new ListScope(tenant, to.Expansion, asked.Neighbour);
         var matches = await senders.MatchAsync(
-            await owners.FilterAsync(scope.OwnersOf(to.Mailboxes, to.Elsewhere)), [sender], CancellationToken.None);
+            await owners.WithListsAsync(scope.OwnersOf(to.Mailboxes, to.Elsewhere)), [sender], CancellationToken.None);
         return
         [
             .. to.Mailboxes.Select(mailbox => scope.Decide(matches, mailbox, sender)),

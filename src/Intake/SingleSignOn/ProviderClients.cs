@@ -1,4 +1,5 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Profiles;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.OpenId;
 using MailCluster.Remote.Policy;
@@ -10,13 +11,20 @@ namespace MailCluster.Intake.SingleSignOn;
 
 /// <summary>Keeps one client for each login provider that is in use on this node.</summary>
 internal sealed partial class ProviderClients(
-    LoginProviderStore store, ProviderUse use, ProviderOptions options, Remote.Routing.RouteOptions routes,
+    LoginProviderStore store, ProfileCache cache, ProviderOptions options, Remote.Routing.RouteOptions routes,
     IDnsLookup dns, StsHttpSource trust, ProviderMetrics metrics, TimeProvider time, ILogger<ProviderClients> log)
 {
     private const int ClientsMax = 10_000;
+    private const int BytesPerProvider = 1024;
 
-    private readonly BoundedCache<long, (ProviderClient? Client, long Version)> _clients =
-        new(ClientsMax, TimeSpan.FromDays(7), time);
+    private readonly BoundedCache<TenantId, ProviderClient> _clients = new(ClientsMax, TimeSpan.FromDays(7), time);
+
+    private readonly ProfileTable<TenantId, LoginProvider?> _providers = new(cache, "login providers")
+    {
+        Read = (tenant, cancellationToken) => store.FindAsync(tenant == default ? null : tenant, cancellationToken),
+        DependsOn = static (tenant, _) => [Dependency.Of(tenant)],
+        SizeOf = static (_, provider) => new(provider is null ? 0 : BytesPerProvider),
+    };
 
     private readonly Lock _gate = new();
 
@@ -26,20 +34,21 @@ internal sealed partial class ProviderClients(
     /// <exception cref="Actors.Storage.StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<ProviderClient?> FindAsync(TenantId? tenant, CancellationToken cancellationToken)
     {
-        var (key, version) = (tenant?.Value ?? 0, use.Version);
-        if (_clients.TryGet(key, out var known) && known.Version == version)
+        var key = tenant ?? default;
+        if (await _providers.GetAsync(key, cancellationToken) is not { } provider)
         {
-            return known.Client;
+            return null;
         }
 
-        var provider = await store.FindAsync(tenant, cancellationToken);
         lock (_gate)
         {
             // The keys and the limits are kept unless the settings have changed.
-            var client = provider is null ? null
-                : _clients.TryGet(key, out known) && known.Client?.Provider == provider ? known.Client
-                : new(provider, new(provider, Guard), time);
-            _clients.Set(key, (client, version));
+            if (!_clients.TryGet(key, out var client) || client.Provider != provider)
+            {
+                client = new(provider, new(provider, Guard), time);
+                _clients.Set(key, client);
+            }
+
             return client;
         }
     }

@@ -1,8 +1,10 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Threading.Channels;
 using MailCluster.Actors;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Jobs;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
@@ -15,7 +17,7 @@ namespace MailCluster.Jmap.Push;
 /// so all others pay nothing. The states last sent are stored, and a new owner continues from them (decision 90).
 /// </summary>
 internal sealed class PushSender(
-    Subscriptions subscriptions, StateWatches watches, PushClient client, ISqlEngine engine,
+    Subscriptions subscriptions, StateWatches watches, PushClient client, ProfileCache cache,
     TrialRestore trial, TimeProvider time, ILogger<PushSender> log, IShardHomes? owners = null) : IDisposable
 {
     private const int UsersPerBatch = 1000;
@@ -36,13 +38,13 @@ internal sealed class PushSender(
     /// <summary>The job finds this node's users after a start, a move of shards, or a lost notice.</summary>
     public Job CreateJob()
     {
-        engine.DirectoryChanged += OnNoticed;
+        cache.Noticed += OnNoticed;
         return _job = new("jmap-push", JobScope.Shard, Job.IdleInterval, FindUsersAsync) { HasOutsideEffects = true };
     }
 
     public void Dispose()
     {
-        engine.DirectoryChanged -= OnNoticed;
+        cache.Noticed -= OnNoticed;
         _isStopped = true;
         WakeAll();
         _reads.Dispose();
@@ -64,16 +66,19 @@ internal sealed class PushSender(
             : JobStep.More(users[^1].Value.ToString(CultureInfo.InvariantCulture));
     }
 
-    private void OnNoticed(string name)
+    private void OnNoticed(ImmutableArray<Notice> notices)
     {
-        if (name == ChangeTopic.Everything)
+        foreach (var notice in notices)
         {
-            WakeAll();
-            _job?.Wake();
-        }
-        else if (PushStore.ParseNotice(name) is { } user)
-        {
-            Wake(user, isChanged: true);
+            if (notice is { Kind: NoticeKind.All, ConcernsLogins: true })
+            {
+                WakeAll();
+                _job?.Wake();
+            }
+            else if (notice.Has(Topics.Push))
+            {
+                Wake(new(notice.Id), isChanged: true);
+            }
         }
     }
 

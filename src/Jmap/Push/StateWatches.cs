@@ -1,9 +1,12 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Records;
+using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sieve;
 using MailCluster.Storage.Stores;
@@ -20,12 +23,16 @@ internal sealed class StateWatches : IDisposable
     private readonly AccessDependencies _access;
     private readonly EmailIndexer _indexer;
     private readonly JmapFeatures _features;
+    private readonly ProfileCache _cache;
 
-    public StateWatches(AccessDependencies access, EmailIndexer indexer, Delegations delegations, JmapFeatures features)
+    public StateWatches(
+        AccessDependencies access, EmailIndexer indexer, Delegations delegations, JmapFeatures features,
+        ProfileCache cache)
     {
         (_access, _indexer, _features) = (access, indexer, features);
         Logins = new(access.Directory, access.Store.Directory, delegations);
-        access.Store.Directory.Noticed += OnNoticed;
+        _cache = cache;
+        cache.Noticed += OnNoticed;
     }
 
     public LoginCheck Logins { get; }
@@ -79,42 +86,33 @@ internal sealed class StateWatches : IDisposable
 
     public void Dispose()
     {
-        _access.Store.Directory.Noticed -= OnNoticed;
+        _cache.Noticed -= OnNoticed;
         _listings.Dispose();
     }
 
-    private void OnNoticed(string name)
+    private void OnNoticed(ImmutableArray<Notice> notices)
     {
-        if (ChangeTopic.ConcernsUsers(name) && !_watches.IsEmpty)
+        if (_watches.IsEmpty)
         {
-            _ = Task.Run(() => DoubtAsync(name));
+            return;
         }
-        else if (SieveNotice.Parse(name) is { Level: SieveLevel.User, Id: var mailbox }
-            && _watches.FirstOrDefault(one => one.Key.User.Mailbox.Value == mailbox).Key is { } watch)
+
+        _ = Task.Run(() => DoubtAsync(notices));
+        foreach (var notice in notices.Where(static one => one.Kind == NoticeKind.Account && one.Has(Topics.Scripts)))
         {
-            _ = Task.Run(() => Records.Scripts.PublishAsync(NewRequest(watch.User, default).Primary));
+            if (_watches.FirstOrDefault(one => one.Key.User.Mailbox.Value == notice.Id).Key is { } watch)
+            {
+                _ = Task.Run(() => Records.Scripts.PublishAsync(NewRequest(watch.User, default).Primary));
+            }
         }
     }
 
-    /// <summary>A domain that no longer exists may have belonged to any tenant.</summary>
-    private async Task DoubtAsync(string name)
+    private async Task DoubtAsync(ImmutableArray<Notice> notices)
     {
-        var tenant = ChangeTopic.TenantOf(name);
-        try
-        {
-            tenant = ChangeTopic.IsTopic(name) ? tenant
-                : await _access.Directory.FindTenantAsync(name, CancellationToken.None);
-        }
-        catch (StoreUnavailableException)
-        {
-            // All watches check their users.
-        }
-
+        var concerned = new ConcernedUsers(notices, _access.Directory);
         foreach (var (watch, _) in _watches)
         {
-            // After a move of the domain, its users' logins still have the former tenant.
-            if (tenant is null || watch.User.Tenant == tenant
-                || watch.User.Address.EndsWith(name, StringComparison.OrdinalIgnoreCase))
+            if (concerned.MayLoseLogin(watch.User) || await concerned.MayLoseRightsAsync(watch.User))
             {
                 watch.Doubt();
             }

@@ -20,10 +20,6 @@ internal sealed class BriefCache<TKey, TValue>(int entriesMax, TimeSpan lifetime
         TKey key, Func<TKey, Task<TValue>> make, CancellationToken cancellationToken) =>
         await FindOrAdd(key, make).Value.WaitAsync(cancellationToken).ConfigureAwait(false);
 
-    public void Remove(TKey key) => _made.Remove(key);
-
-    public void Clear() => _made.Clear();
-
     private Lazy<Task<TValue>> FindOrAdd(TKey key, Func<TKey, Task<TValue>> make)
     {
         lock (_gate)

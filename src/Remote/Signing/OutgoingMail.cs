@@ -1,5 +1,6 @@
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -54,10 +55,10 @@ public sealed class OutgoingMail : IOutgoingMail
         init => _signer.Sealer = value;
     }
 
-    /// <inheritdoc cref="SigningDomains.FollowNotices"/>
-    internal OutgoingMail FollowNotices()
+    /// <inheritdoc cref="SigningDomains.Use"/>
+    internal OutgoingMail Use(ProfileCache cache)
     {
-        _domains.FollowNotices();
+        _domains.Use(cache);
         return this;
     }
 

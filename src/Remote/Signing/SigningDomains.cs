@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sending;
@@ -18,29 +20,19 @@ namespace MailCluster.Remote.Signing;
 internal sealed class SigningDomains(
     ISigningKeyStore keys, IDirectoryStore directory, TimeProvider time, ILogger log)
 {
-    private const int DomainsMax = 10_000;
+    private const int BytesPerDomain = 256;
+    private const int BytesPerKey = 8192;
 
-    /// <summary>Without <see cref="FollowNotices"/>, a change of keys can take this long to have an effect.</summary>
-    private static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(1);
+    /// <summary>Without <see cref="Use"/>, a change of keys can take this long to have an effect.</summary>
+    private static readonly TimeSpan OwnLifetime = TimeSpan.FromMinutes(1);
 
-    private BriefCache<string, SigningDomain?> _domains = new(DomainsMax, Lifetime, time);
+    private ProfileTable<string, SigningDomain?>? _domains;
 
-    /// <summary>Keeps the keys until the directory announces a change. Call it before the first use.</summary>
-    public void FollowNotices()
-    {
-        _domains = new(DomainsMax, ChangeTopic.CacheLifetime, time);
-        directory.Noticed += name =>
-        {
-            if (ChangeTopic.IsTopic(name))
-            {
-                _domains.Clear();
-            }
-            else
-            {
-                _domains.Remove(DomainName.ToAscii(name));
-            }
-        };
-    }
+    private ProfileTable<string, SigningDomain?> Domains =>
+        _domains ??= NewTable(new(ProfileCache.DefaultBytes, OwnLifetime, time));
+
+    /// <summary>Keeps the keys in the node's cache. Call it before the first use.</summary>
+    public void Use(ProfileCache cache) => _domains = NewTable(cache);
 
     /// <summary>Returns the signing domain, or null if the message is not to be signed.</summary>
     /// <exception cref="StoreUnavailableException">The domain or its keys cannot be read now.</exception>
@@ -118,9 +110,17 @@ internal sealed class SigningDomains(
         string name, TenantId tenant, CancellationToken cancellationToken)
     {
         var domain = name.Length == 0 ? null
-            : await _domains.GetAsync(name, ReadAsync, cancellationToken).ConfigureAwait(false);
+            : await Domains.GetSharedAsync(name, cancellationToken).ConfigureAwait(false);
         return tenant.Value == 0 || domain?.Tenant == tenant ? domain : null;
     }
+
+    private ProfileTable<string, SigningDomain?> NewTable(ProfileCache cache) => new(cache, "signing keys")
+    {
+        Read = (name, _) => new(ReadAsync(name)),
+        DependsOn = static (name, _) => [Dependency.OfDomain(name)],
+        SizeOf = static (name, domain) =>
+            domain is null ? EntrySize.OfMissing(name) : new(BytesPerDomain + (BytesPerKey * domain.Keys.Length)),
+    };
 
     private async Task<SigningDomain?> ReadAsync(string name)
     {

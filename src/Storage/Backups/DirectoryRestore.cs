@@ -131,7 +131,7 @@ internal sealed class DirectoryRestore(
         _aliasRows = rows?.ToLookup(static row => row.GetValueOrDefault("folded"));
         return ChangeAsync(
             TenantScope.Adding() with { DomainNames = [domain.Name] }, session => PlaceAsync(session, domain),
-            placed => placed.IsNew ? ChangeNotice.Of([domain.Name, ChangeTopic.Settings], limits: true) : default,
+            placed => placed.IsNew ? ChangeNotice.OfDomain(domain.Name, SettingsOwner.AllTopics) : default,
             cancellationToken);
     }
 
@@ -140,7 +140,9 @@ internal sealed class DirectoryRestore(
         SavedUser user, Placed<DomainRecord> domain, CancellationToken cancellationToken) => ChangeAsync(
         DirectoryScope.Of(domain.Record!).Adding(1),
         session => PlaceAsync(session, user, domain.Record!, domain.IsNew),
-        placed => placed.IsNew ? new ChangeNotice(domain.Record!.Name, Limits: true) : default, cancellationToken);
+        placed => placed.IsNew ? ChangeNotice.OfMember(domain.Record!.Tenant, user.LocalPart, domain.Record.Name)
+            : default,
+        cancellationToken);
 
     /// <summary>Returns the local parts of the aliases that are missing, and adds them if that is wanted.</summary>
     /// <param name="adding">Receives their names before the commit.</param>
@@ -163,7 +165,7 @@ internal sealed class DirectoryRestore(
 
                 return names;
             },
-            names => new ChangeNotice(names.Length > 0 ? domain.Name : null), cancellationToken);
+            names => names.Length > 0 ? ChangeNotice.OfDomain(domain.Name) : default, cancellationToken);
 
     /// <summary>Writes the settings that had to wait for all users. Returns those that were left out.</summary>
     public async Task<List<SettingNote>> FinishAsync(CancellationToken cancellationToken)
@@ -173,8 +175,8 @@ internal sealed class DirectoryRestore(
         {
             var notes = await ChangeAsync(
                 TenantScope, session => WriteAsync(session, owner, settings),
-                _ => owner.Kind == OwnerKind.Tenant
-                    ? ChangeNotice.Of(new TenantId(owner.Id)) : new(owner.Name.Split('@')[^1]),
+                _ => owner.ToNotice().And(
+                    owner.Kind == OwnerKind.User ? ChangeNotice.OfDomain(owner.Name.Split('@')[^1]) : default),
                 cancellationToken).ConfigureAwait(false);
             problems.AddRange(notes.Where(static note => note.Problem is not null));
         }
@@ -281,7 +283,7 @@ internal sealed class DirectoryRestore(
         if (!options.IsDryRun)
         {
             id = await session.InsertTenantAsync(saved.Name).ConfigureAwait(false);
-            DirectorySession.Announce(session, ChangeNotice.Of(new TenantId(id), limits: true));
+            DirectorySession.Announce(session, ChangeNotice.Of(new TenantId(id), Topics.Directory | Topics.Limits));
             await SavedScripts.InsertAsync(session, SieveOwner.Of(new TenantId(id)), saved.Scripts)
                 .ConfigureAwait(false);
         }

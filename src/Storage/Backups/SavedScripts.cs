@@ -28,7 +28,7 @@ internal static class SavedScripts
     {
         foreach (var script in scripts)
         {
-            DirectorySession.Announce(session, SieveNotice.Of(owner));
+            DirectorySession.Announce(session, ChangeNotice.OfScripts(owner));
             _ = await session.RunAsync(
                 "INSERT INTO sieve_script (mailbox, tenant, name, is_active, modified, content, set_by, activated_by) "
                 + "VALUES ($1, $2, $3, $4, $5, $6, $7, $8) ON CONFLICT DO NOTHING",

@@ -12,13 +12,7 @@ namespace MailCluster.Storage.Inspection;
 /// </summary>
 internal abstract class StoreInspection : ISqlEngine, IAsyncDisposable
 {
-    event Action<string> ISqlEngine.DirectoryChanged
-    {
-        add { }
-        remove { }
-    }
-
-    event Action ISqlEngine.LimitsChanged
+    event Action<ImmutableArray<Notice>> ISqlEngine.Noticed
     {
         add { }
         remove { }

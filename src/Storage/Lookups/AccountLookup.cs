@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
@@ -11,18 +12,14 @@ internal interface IAccountPart
 {
     /// <summary>Adds statements to the batch, and returns the action that takes their results.</summary>
     Action Join(AccountBatch batch, NameUse use);
-
-    /// <summary>Returns true if the account's entry has expired, so that its use would take a round trip.</summary>
-    bool Lacks(AccountRecord account) => false;
 }
 
 /// <summary>Reads names from PostgreSQL in one round trip, with all that their delivery or login needs.</summary>
 /// <param name="parts">They are created at the first lookup, because some of them use the directory.</param>
-internal sealed class AccountLookup(ISqlReader engine, MailboxQuotas quotas, Lazy<IAccountPart[]> parts) : INameLookup
+internal sealed class AccountLookup(ISqlReader engine, MailProfiles profiles, Lazy<IAccountPart[]> parts)
+    : INameLookup
 {
-    /// <remarks>A single missing part is read by its own query, which costs less than the batch.</remarks>
-    public bool IsCached(AccountRecord account) =>
-        quotas.Held(account.Id.Mailbox) is not null && parts.Value.Count(part => part.Lacks(account)) < 2;
+    public bool IsCached(AccountRecord account) => IsCached(account.Id.Mailbox);
 
     public ValueTask<NameSet> ReadAsync(IReadOnlyCollection<AddressName> names, NameUse use, CancellationToken stop)
     {
@@ -56,7 +53,7 @@ internal sealed class AccountLookup(ISqlReader engine, MailboxQuotas quotas, Laz
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async Task ReadAsync(IEnumerable<MailboxId> mailboxes)
     {
-        long[] ids = [.. mailboxes.Where(mailbox => quotas.Held(mailbox) is null).Select(static one => one.Value)];
+        long[] ids = [.. mailboxes.Where(mailbox => !IsCached(mailbox)).Select(static one => one.Value)];
         if (ids.Length > 0)
         {
             var batch = new AccountBatch(ids);
@@ -65,6 +62,8 @@ internal sealed class AccountLookup(ISqlReader engine, MailboxQuotas quotas, Laz
             Array.ForEach(fills, static fill => fill());
         }
     }
+
+    private bool IsCached(MailboxId mailbox) => profiles.Accounts.TryGet(mailbox, out _);
 
     private static AddressName OtherForm(AddressName name) =>
         name with { Domain = DomainName.OtherForm(name.Domain) ?? name.Domain };

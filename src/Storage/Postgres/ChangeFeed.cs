@@ -1,17 +1,17 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Notices;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>
-/// Receives directory and quota changes through LISTEN on a dedicated connection. After a reconnect, notifications may
+/// Receives notices of change through LISTEN on a dedicated connection. After a reconnect, notifications may
 /// have been missed, so all caches are invalidated. The connection also serves as a health check between commits.
 /// </summary>
 internal sealed class ChangeFeed : IAsyncDisposable
 {
-    private const string DirectoryChannel = "mailcluster_directory";
-    private const string QuotaChannel = "mailcluster_quota";
     private const string QuestionsChannel = "mailcluster_questions";
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(1);
@@ -49,9 +49,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
         _log = log;
     }
 
-    public event Action<string>? DirectoryChanged;
-
-    public event Action? QuotaChanged;
+    public event Action<ImmutableArray<Notice>>? Noticed;
 
     /// <summary>Raised with the text that another node passed to <see cref="SendQuestionAsync"/>.</summary>
     public event Action<string>? QuestionNotified;
@@ -67,23 +65,19 @@ internal sealed class ChangeFeed : IAsyncDisposable
     public void Take(DatabaseSource source) => Volatile.Write(ref _source, source);
 
     /// <summary>Notifies the other nodes. Call it inside the transaction that makes the change.</summary>
-    /// <remarks>A topic is sent as part of the sender, with no domain.</remarks>
-    public ValueTask<int> NotifyAsync(ISqlSession session, string[] names, bool limits) => session.RunAsync(
-        $"SELECT pg_notify('{DirectoryChannel}', unnest($1)) UNION ALL SELECT pg_notify('{QuotaChannel}', $2) WHERE $3",
-        Array.ConvertAll(names, name => ChangeTopic.IsTopic(name) ? $"{_sender}{name} " : $"{_sender} {name}"),
-        _sender + " ", limits);
+    public ValueTask<int> NotifyAsync(ISqlSession session, ImmutableArray<Notice> notices, bool alsoOld) =>
+        NoticeChannels.SendAsync(session, _sender, notices, alsoOld);
 
     public ValueTask<int> SendQuestionAsync(
         NpgsqlConnection connection, string text, CancellationToken cancellationToken) =>
         Sql.RunAsync(connection, "SELECT pg_notify($1, $2)", cancellationToken, QuestionsChannel, $"{_self} {text}");
 
     /// <summary>Notifies this node, after the commit.</summary>
-    public void Raise(string[] names, bool limits)
+    public void Raise(ImmutableArray<Notice> notices)
     {
-        Array.ForEach(names, name => Raise(() => DirectoryChanged?.Invoke(name)));
-        if (limits)
+        if (!notices.IsEmpty)
         {
-            Raise(() => QuotaChanged?.Invoke());
+            Raise(() => Noticed?.Invoke(notices));
         }
     }
 
@@ -94,7 +88,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
     public void RaiseUnknown()
     {
         _sender = FormattableString.Invariant($"{_self}/{Interlocked.Increment(ref _unknownOutcomes)}");
-        Raise([ChangeTopic.Everything], limits: true);
+        Raise([Notice.Everything]);
     }
 
     public async ValueTask DisposeAsync()
@@ -162,7 +156,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
         {
             connection.Notification += (_, notification) => OnNotification(notification.Channel, notification.Payload);
             _ = await Sql.RunAsync(
-                connection, $"LISTEN {DirectoryChannel}; LISTEN {QuotaChannel}; LISTEN {QuestionsChannel}",
+                connection, $"{NoticeChannels.Listen}; LISTEN {QuestionsChannel}",
                 _stop.Token).ConfigureAwait(false);
             return connection;
         }
@@ -253,7 +247,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
         _ = _listening.TrySetResult();
         if (_hasListened)
         {
-            Raise([ChangeTopic.Everything], limits: true);
+            Raise([Notice.Everything]);
         }
 
         _hasListened = true;
@@ -273,24 +267,13 @@ internal sealed class ChangeFeed : IAsyncDisposable
 
     private void OnNotification(string channel, string payload)
     {
-        var space = payload.IndexOf(' ', StringComparison.Ordinal);
-        var sender = payload.AsSpan().IndexOfAny(' ', '#');
-        if (space < 0 || payload.AsSpan(0, sender).SequenceEqual(channel == QuestionsChannel ? _self : _sender))
+        if (channel != QuestionsChannel)
         {
-            return;
+            Raise(NoticeChannels.Read(channel, payload, _sender));
         }
-
-        if (channel == DirectoryChannel)
+        else if (payload.Split(' ', 2) is [var sender, var text] && sender != _self)
         {
-            Raise([sender < space ? ChangeTopic.Parse(payload[sender..space]) : payload[(space + 1)..]], limits: false);
-        }
-        else if (channel == QuestionsChannel)
-        {
-            Raise(() => QuestionNotified?.Invoke(payload[(space + 1)..]));
-        }
-        else
-        {
-            Raise([], limits: true);
+            Raise(() => QuestionNotified?.Invoke(text));
         }
     }
 

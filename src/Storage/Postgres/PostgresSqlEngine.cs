@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.Secrets;
@@ -20,19 +21,16 @@ internal sealed class PostgresSqlEngine(
     // PostgreSQL commits notifying transactions one at a time. With slow commits, a queue there would time out.
     private readonly KeyedSlots<ChangeFeed> _notifying = new(1);
 
-    public event Action<string> DirectoryChanged
+    public event Action<ImmutableArray<Notice>> Noticed
     {
-        add => feed.DirectoryChanged += value;
-        remove => feed.DirectoryChanged -= value;
-    }
-
-    public event Action LimitsChanged
-    {
-        add => feed.QuotaChanged += value;
-        remove => feed.QuotaChanged -= value;
+        add => feed.Noticed += value;
+        remove => feed.Noticed -= value;
     }
 
     public required SecretProtector Secrets { get; init; }
+
+    /// <summary>While this returns true, notices are also sent in the form of version 0.8.0.</summary>
+    public Func<bool> MayHaveOldNodes { get; set; } = static () => true;
 
     /// <summary>The tokens that the caller's next write raises, or null if it is only bookkeeping.</summary>
     private ChangeTokens? CallerTokens => Bookkeeping.IsActive && !AuditScope.IsPending ? null : tokens;
@@ -98,7 +96,7 @@ internal sealed class PostgresSqlEngine(
                     cancellationToken),
                 cancellationToken).ConfigureAwait(false) is { } done)
             {
-                feed.Raise(done.Names, done.Limits);
+                feed.Raise(done.Notices);
                 return done.Outcome;
             }
 
@@ -144,9 +142,9 @@ internal sealed class PostgresSqlEngine(
                     }
 
                     var done = await write(session).ConfigureAwait(false);
-                    if (done.Names.Length > 0 || done.Limits)
+                    if (!done.Notices.IsEmpty)
                     {
-                        _ = await feed.NotifyAsync(session, done.Names, done.Limits).ConfigureAwait(false);
+                        _ = await feed.NotifyAsync(session, done.Notices, MayHaveOldNodes()).ConfigureAwait(false);
                         await _notifying.EnterAsync(feed, stop).ConfigureAwait(false);
                         isNotifying = true;
                     }

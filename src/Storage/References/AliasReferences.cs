@@ -139,7 +139,7 @@ internal static class AliasReferences
         foreach (var batch in (await ListAsync(scan).ConfigureAwait(false)).Chunk(DirectoryInserts.BatchRows))
         {
             DirectorySession.Announce(
-                scan.Session, ChangeNotice.Of(batch.Select(static row => Split(row.Holder).Domain)));
+                scan.Session, ChangeNotice.OfEach(batch, static row => ChangeNotice.OfAddress(row.Holder)));
             await scan.Session.InsertAsync(
                 "alias_target",
                 [

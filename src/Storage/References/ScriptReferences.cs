@@ -92,7 +92,7 @@ internal static class ScriptReferences
         }
 
         _ = scripts.RemoveAll(static script => script.Rewritten is null);
-        scripts.ForEach(script => DirectorySession.Announce(scan.Session, SieveNotice.Of(OwnerOf(script))));
+        DirectorySession.Announce(scan.Session, ChangeNotice.OfEach(scripts.Select(OwnerOf), ChangeNotice.OfScripts));
         _ = await scan.Session.RunEachAsync(
             "UPDATE sieve_script SET content = $4 WHERE mailbox = $1 AND tenant = $2 AND name = $3",
             from one in scripts

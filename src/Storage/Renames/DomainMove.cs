@@ -36,7 +36,8 @@ internal sealed class DomainMove(ISqlEngine engine, TimeProvider time)
         DomainRecord domain, TenantId tenant, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             ScopeOf(domain, tenant),
-            ChangeNotice.Of([domain.Name, ChangeTopic.Of(domain.Tenant), ChangeTopic.Of(tenant)], limits: true),
+            ChangeNotice.OfDomain(domain.Name, Topics.Directory | Topics.Limits)
+                .And(ChangeNotice.Of(domain.Tenant)).And(ChangeNotice.Of(tenant)),
             session => FinishAsync(session, domain, tenant), cancellationToken);
 
     /// <returns>Conflict if the tenant may not have that many more users.</returns>

@@ -18,14 +18,15 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
     public Task<DirectoryChange> RenameUserAsync(
         AccountRecord user, string localPart, DomainRecord domain, bool keepsAlias,
         CancellationToken cancellationToken) => engine.ChangeAsync(
-        DirectoryScope.Of(user), ChangeNotice.Of([user.DomainName, domain.Name], limits: true),
+        DirectoryScope.Of(user), NoticeOf(user, localPart, domain),
         session => RenameUserAsync(session, user, localPart, domain, keepsAlias), cancellationToken);
 
     /// <returns>NotFound if the domain has changed since it was read, and AlreadyExists if the name is taken.</returns>
     public Task<DirectoryChange> RenameDomainAsync(
         DomainRecord domain, string name, bool keepsAlias, CancellationToken cancellationToken) => engine.ChangeAsync(
         DirectoryScope.Of(domain).Adding() with { DomainNames = [name] },
-        ChangeNotice.Of([domain.Name, name, ChangeTopic.Settings], limits: true),
+        ChangeNotice.OfDomain(domain.Name, Topics.Directory | Topics.Limits | Topics.Jobs)
+            .And(ChangeNotice.OfDomain(name)),
         session => RenameDomainAsync(session, domain, name, keepsAlias), cancellationToken);
 
     /// <summary>Returns what the rename of a user would return.</summary>
@@ -38,9 +39,12 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
         DomainRecord domain, string name, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => CheckAsync(session, domain, name), cancellationToken);
 
+    public static ChangeNotice NoticeOf(AccountRecord user, string localPart, DomainRecord domain) =>
+        ChangeNotice.Of(user).And(ChangeNotice.OfMember(user.Tenant, localPart, domain.Name));
+
     public Task<DirectoryChange> RenameTenantAsync(TenantId tenant, string name, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(tenant) with { TenantNames = [name] }, ChangeNotice.Settings,
+            DirectoryScope.Of(tenant) with { TenantNames = [name] }, ChangeNotice.Of(tenant, Topics.Jobs),
             async session =>
                 await session.NumberAsync("SELECT id FROM tenant WHERE folded = $1", Folded.Tenant(name))
                     .ConfigureAwait(false) is { } other && other != tenant.Value

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
+using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Secrets;
 
@@ -101,7 +102,7 @@ internal sealed class DataKeyStore(ISqlEngine engine, TimeProvider time)
                 _ = await session.RunAsync("UPDATE data_key SET is_active = 1").ConfigureAwait(false);
                 return (Waiting: waiting, IsChanged: true);
             },
-            static result => result.IsChanged ? ChangeNotice.Settings : default, cancellationToken)
+            static result => result.IsChanged ? ChangeNotice.OfAll(Topics.Jobs) : default, cancellationToken)
             .ConfigureAwait(false)).Waiting;
 
     /// <summary>Lets a master key open the store.</summary>

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Jobs;
+using MailCluster.Actors.Storage;
 using MailCluster.Storage.Sqlite;
 
 namespace MailCluster.Storage.Secrets;
@@ -80,7 +81,7 @@ internal sealed class PasswordSealing(ISqlEngine engine, SqliteMailStore? embedd
 
                 return obstacle;
             },
-            static obstacle => obstacle is null ? ChangeNotice.Settings : default, cancellationToken)
+            static obstacle => obstacle is null ? ChangeNotice.OfAll(Topics.Jobs) : default, cancellationToken)
             .ConfigureAwait(false);
     }
 

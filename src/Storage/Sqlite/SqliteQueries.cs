@@ -145,9 +145,7 @@ internal sealed class SqliteRow(Statement statement) : ISqlRow
 
 internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane, TimeProvider time) : ISqlEngine
 {
-    public event Action<string>? DirectoryChanged;
-
-    public event Action? LimitsChanged;
+    public event Action<ImmutableArray<Notice>>? Noticed;
 
     public required SecretProtector Secrets { get; init; }
 
@@ -162,16 +160,11 @@ internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane, TimeProv
         DirectoryScope scope, Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice,
         CancellationToken cancellationToken)
     {
-        var (result, names, limits) = await EnqueueAsync(
+        var (result, notices) = await EnqueueAsync(
             DirectorySession.Wrap(change, notice, []), touchesMailboxes: true, cancellationToken).ConfigureAwait(false);
-        foreach (var name in names)
+        if (!notices.IsEmpty)
         {
-            DirectoryChanged?.Invoke(name);
-        }
-
-        if (limits)
-        {
-            LimitsChanged?.Invoke();
+            Noticed?.Invoke(notices);
         }
 
         return result;

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
@@ -48,6 +49,7 @@ internal sealed class AccountFields(SqlFields fields)
     private readonly Func<ISqlRow, bool> _copiesSent = fields.Flag("a.copies_sent");
     private readonly Func<ISqlRow, string?> _displayName = fields.TextOrNull("a.display_name");
     private readonly Func<ISqlRow, string?> _plan = fields.TextOrNull("a.plan");
+    private readonly Func<ISqlRow, string?> _tenantPlan = fields.TextOrNull("t.plan");
     private readonly Func<ISqlRow, string?> _language = fields.TextOrNull("a.language");
     private readonly Func<ISqlRow, string?> _browserLanguage = fields.TextOrNull("a.browser_language");
     private readonly Func<ISqlRow, string?> _tenantLanguage = fields.TextOrNull("t.language");
@@ -64,7 +66,7 @@ internal sealed class AccountFields(SqlFields fields)
         var keys = directoryKey is null ? credentials.Keys(_keys) : null;
         return new AccountRecord(
             new AccountId(_id(row)), new TenantId(_tenant(row)), new DomainId(_domain(row)), _localPart(row),
-            _domainName(row), keys, _isSuspended(row), _credentialVersion(row))
+            SharedValues.Of(_domainName(row)), keys, _isSuspended(row), _credentialVersion(row))
         {
             HasSecondFactor = _hasSecondFactor(row),
             TenantRequiresSecondFactor = _requiresSecondFactor(row),
@@ -72,12 +74,13 @@ internal sealed class AccountFields(SqlFields fields)
             DisplayName = _displayName(row) is { } name ? PersonName.Clean(name) : null,
             MustChangePassword = directoryKey is null && !requiresProvider && _mustChangePassword(row),
             ProviderSubject = _providerSubject(row),
-            Plan = _plan(row),
+            Plan = SharedValues.Of(_plan(row)),
+            TenantPlan = SharedValues.Of(_tenantPlan(row)),
             PermanentId = _permanentId(row),
             VoidBefore = _voidBefore(row),
-            Language = _language(row),
-            BrowserLanguage = _browserLanguage(row),
-            TenantLanguage = _tenantLanguage(row),
+            Language = SharedValues.Of(_language(row)),
+            BrowserLanguage = SharedValues.Of(_browserLanguage(row)),
+            TenantLanguage = SharedValues.Of(_tenantLanguage(row)),
             RequiresProvider = requiresProvider,
             IsShared = isShared,
             IsMaster = _isMaster(row),

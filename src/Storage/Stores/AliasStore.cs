@@ -9,7 +9,7 @@ internal sealed class AliasStore(ISqlEngine engine)
     /// <returns>NotFound if the alias has been removed.</returns>
     public Task<DirectoryChange> SetTargetsAsync(
         AliasRecord alias, ImmutableArray<string> targets, CancellationToken cancellationToken) => engine.ChangeAsync(
-        DirectoryScope.Of(alias.Domain), new ChangeNotice(alias.DomainName),
+        DirectoryScope.Of(alias.Domain), ChangeNotice.OfAddress($"{alias.LocalPart}@{alias.DomainName}"),
         async session =>
         {
             var change = await session.DeleteAliasAsync(alias.Domain, Folded.LocalPart(alias.LocalPart))

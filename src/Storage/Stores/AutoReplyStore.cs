@@ -50,11 +50,9 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
                 static row => new MailboxId(row.Number(0)), now.ToUnixTimeMilliseconds(), (long)limit),
             cancellationToken);
 
-    public ValueTask<ImmutableArray<long>> FilterMailboxesAsync(long[] mailboxes, DateTimeOffset now) =>
-        OwnerQuery.AutoReplies.FilterAsync(engine, mailboxes, now.ToUnixTimeMilliseconds());
-
     public Task<bool> SetAsync(MailboxId mailbox, AutoReply? reply, CancellationToken cancellationToken) =>
-        engine.WriteAsync(
+        engine.ChangeAsync(
+            DirectoryScope.OfLogin(mailbox.Value),
             async session =>
             {
                 _ = await session.RunAsync("DELETE FROM auto_replied WHERE mailbox = $1", mailbox.Value)
@@ -74,7 +72,7 @@ internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
                     "SELECT id FROM mailbox WHERE id = $1", static row => row.Number(0), mailbox.Value)
                     .ConfigureAwait(false)).IsEmpty;
             },
-            cancellationToken);
+            exists => exists ? ChangeNotice.Of(new AccountId(mailbox.Value), Topics.None) : default, cancellationToken);
 
     public Task<bool> TryTakeTurnAsync(
         MailboxId mailbox, string sender, DateTimeOffset since, DateTimeOffset now,

@@ -29,7 +29,7 @@ internal sealed class ContainmentStore(ISqlEngine engine, TimeProvider time)
     public Task<DirectoryChange> ContainAsync(
         AccountRecord user, ScramKeys keys, bool byHost, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
+            DirectoryScope.Of(user), ChangeNotice.Of(user),
             async session =>
             {
                 _ = await session.RunAsync(
@@ -57,7 +57,7 @@ internal sealed class ContainmentStore(ISqlEngine engine, TimeProvider time)
         }
 
         return await engine.ChangeAsync(
-            DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
+            DirectoryScope.Of(user), ChangeNotice.Of(user),
             session => session.ChangeRowAsync(
                 "UPDATE account SET contained = 0, void_before = CASE WHEN contained = 0 THEN void_before ELSE $4 END "
                 + "WHERE id = $1 AND tenant = $2 AND contained <= $3",

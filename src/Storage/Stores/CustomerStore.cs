@@ -31,7 +31,7 @@ internal sealed class CustomerStore(ISqlEngine engine, TimeProvider time)
 
                 return taken;
             },
-            taken => taken is null ? new ChangeNotice(customer.Domain) : default, cancellationToken);
+            static _ => default, cancellationToken);
 
     private static DirectoryScope ScopeOf(CustomerRows customer) => DirectoryScope.OfTenant(customer.Tenant) with
     {

@@ -25,6 +25,7 @@ internal static class DirectoryInserts
     public static async ValueTask<DomainRecord> InsertDomainAsync(
         this ISqlSession session, string tenant, string domain, DateTimeOffset now)
     {
+        DirectorySession.Announce(session, ChangeNotice.OfDomain(domain));
         if (await session.NumberAsync("SELECT id FROM tenant WHERE folded = $1", Folded.Tenant(tenant))
             .ConfigureAwait(false) is not { } tenantId)
         {
@@ -58,6 +59,8 @@ internal static class DirectoryInserts
     {
         foreach (var batch in accounts.Chunk(BatchRows))
         {
+            DirectorySession.Announce(
+                session, ChangeNotice.OfEach(batch, user => ChangeNotice.OfAddress($"{user.LocalPart}@{domain.Name}")));
             var credentials = await CredentialWriter.OpenAsync(session).ConfigureAwait(false);
             var first = await TakeIdsAsync(session, "account", batch.Length).ConfigureAwait(false);
             long[] ids = [.. Enumerable.Range(0, batch.Length).Select(index => first + index)];

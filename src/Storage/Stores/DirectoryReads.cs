@@ -136,6 +136,8 @@ internal static class DirectoryReads
         var isTenantSuspended = fields.Flag(OfTenant("CAST(t.is_suspended AS bigint)"));
         var relay = fields.TextOrNull(Setting("relay"));
         var trustedServers = fields.TextOrNull(Setting(DomainSettingStore.RelayTrust));
+        var pools = fields.TextOrNull(ProfileStore.Lines(
+            $"SELECT s.name, s.value FROM domain_setting s WHERE s.domain = domain.id AND s.{SendingStore.NamesPool}"));
         var tenantLock = fields.NumberOrNull(OfTenant(HostLockSql.OfTenant));
         var routing = fields.Number("routing");
         var lastMx = fields.NumberOrNull(
@@ -145,6 +147,7 @@ internal static class DirectoryReads
             IsTenantSuspended = isTenantSuspended(row),
             Relay = relay(row),
             TrustedServers = trustedServers(row),
+            Pools = pools(row),
             TenantLock = (HostLock)(tenantLock(row) ?? 0),
             Routing = (DomainRouting)routing(row),
             LastMx = (MxLocation)(lastMx(row) ?? 0),

@@ -1,20 +1,17 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Notices;
 using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
 
 /// <summary>The result of a directory change, with all its notices.</summary>
-internal readonly record struct NoticedChange<T>(T Outcome, string[] Names, bool Limits);
+internal readonly record struct NoticedChange<T>(T Outcome, ImmutableArray<Notice> Notices);
 
 /// <summary>The session of a directory change. It collects the notices, and has the ids that were reserved.</summary>
 internal sealed class DirectorySession(ISqlSession session, Dictionary<string, (long Next, long End)> ids) : ISqlSession
 {
-    /// <summary>Each name makes every node scan its caches, so a change with more names drops everything.</summary>
-    private const int NamesMax = 1000;
-
-    private readonly HashSet<string> _names = [];
-    private bool _limits;
+    private readonly HashSet<Notice> _notices = [];
 
     public SecretProtector Secrets => session.Secrets;
 
@@ -29,8 +26,7 @@ internal sealed class DirectorySession(ISqlSession session, Dictionary<string, (
         var session = new DirectorySession(inner, ids);
         var result = await change(session).ConfigureAwait(false);
         Announce(session, notice(result));
-        return new(
-            result, session._names.Count > NamesMax ? [ChangeTopic.Everything] : [.. session._names], session._limits);
+        return new(result, NoticeSet.Reduce(session._notices));
     };
 
     /// <summary>Adds a notice to the running change. In a dry run, which is a read, it does nothing.</summary>
@@ -38,9 +34,7 @@ internal sealed class DirectorySession(ISqlSession session, Dictionary<string, (
     {
         if (session is DirectorySession change)
         {
-            change._names.UnionWith(notice.Name is null ? [] : [notice.Name]);
-            change._names.UnionWith(notice.Others ?? []);
-            change._limits |= notice.Limits;
+            change._notices.UnionWith(notice.Notices);
         }
     }
 

@@ -3,6 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Notices;
 using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Stores;
@@ -12,19 +13,18 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
     private const string SetKeys =
         "UPDATE account SET salt = $1, iterations = $2, stored_key = $3, server_key = $4, foreign_hash = NULL";
 
-    private readonly Lock _gate = new();
-    private Action<string>? _changed;
+    private readonly ReleasedEvents _events = new(engine);
 
     public event Action<string> Changed
     {
-        add => Subscribe(handlers => handlers + value);
-        remove => Subscribe(handlers => handlers - value);
+        add => _events.DirectoryChanged += value;
+        remove => _events.DirectoryChanged -= value;
     }
 
     event Action<string> IDirectoryStore.Noticed
     {
-        add => engine.DirectoryChanged += value;
-        remove => engine.DirectoryChanged -= value;
+        add => _events.Noticed += value;
+        remove => _events.Noticed -= value;
     }
 
     public ValueTask<TenantRecord?> FindTenantAsync(TenantId tenant, CancellationToken cancellationToken) =>
@@ -62,7 +62,7 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
 
     public Task<DirectoryChange> AddDomainAsync(string tenant, string domain, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.OfDomain(domain).Adding() with { TenantNames = [tenant] }, new ChangeNotice(domain),
+            DirectoryScope.OfDomain(domain).Adding() with { TenantNames = [tenant] }, ChangeNotice.OfDomain(domain),
             async session =>
             {
                 if (await session.FindDomainAsync(domain).ConfigureAwait(false) is not null)
@@ -91,12 +91,12 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
         engine.ChangeAsync(
             DirectoryScope.OfDomain(domain).Adding(accounts.Length),
             session => AddAccountsAsync(session, domain, accounts),
-            added => new ChangeNotice(added > 0 ? domain : null), cancellationToken);
+            static _ => default, cancellationToken);
 
     public Task<DirectoryChange> SetKeysAsync(
         string localPart, string domain, ScramKeys keys, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.OfDomain(domain), new ChangeNotice(domain),
+            DirectoryScope.OfDomain(domain), ChangeNotice.OfAddress($"{localPart}@{domain}", Topics.Private),
             async session => await session.FindAccountAsync(localPart, domain).ConfigureAwait(false) switch
             {
                 null => DirectoryChange.NotFound,
@@ -111,7 +111,7 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
     public Task<DirectoryChange> CompleteKeysAsync(
         AccountRecord account, ScramKeys keys, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
+            DirectoryScope.Of(account), ChangeNotice.Of(account, Topics.Private),
             async session =>
             {
                 // Another node may have stored a higher count meanwhile.
@@ -135,7 +135,7 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
     public Task<DirectoryChange> SetSuspendedAsync(
         string localPart, string domain, bool suspended, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.OfDomain(domain), new ChangeNotice(domain),
+            DirectoryScope.OfDomain(domain), ChangeNotice.OfAddress($"{localPart}@{domain}"),
             session => session.ChangeRowAsync(
                 "UPDATE account SET suspended = $1, directory_suspended = 0, "
                 + "credential_version = credential_version + 1 WHERE folded = $2 "
@@ -150,7 +150,7 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
     public Task<DirectoryChange> AddAliasAsync(
         string localPart, string domain, ImmutableArray<string> targets, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.OfDomain(domain), new ChangeNotice(domain),
+            DirectoryScope.OfDomain(domain), ChangeNotice.OfAddress($"{localPart}@{domain}"),
             async session =>
             {
                 if (await session.FindDomainAsync(domain).ConfigureAwait(false) is not { } found)
@@ -176,27 +176,11 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
     public Task<DirectoryChange> RemoveAliasAsync(
         string localPart, string domain, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.OfDomain(domain), new ChangeNotice(domain),
+            DirectoryScope.OfDomain(domain), ChangeNotice.OfAddress($"{localPart}@{domain}"),
             async session => await session.FindDomainAsync(domain).ConfigureAwait(false) is { } found
                 ? await session.DeleteAliasAsync(found.Id, Folded.LocalPart(localPart)).ConfigureAwait(false)
                 : DirectoryChange.NotFound,
             cancellationToken);
-
-    private void Subscribe(Func<Action<string>?, Action<string>?> change)
-    {
-        lock (_gate)
-        {
-            if (_changed is null)
-            {
-                engine.DirectoryChanged -= RaiseChanged;
-                engine.DirectoryChanged += RaiseChanged;
-            }
-
-            _changed = change(_changed);
-        }
-    }
-
-    private void RaiseChanged(string name) => _changed?.Invoke(ChangeTopic.IsTopic(name) ? "" : name);
 
     private static bool IsSameAddress(string address, string localPart, string domain)
     {

@@ -154,9 +154,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
                 written(done);
                 return done;
             },
-            done => done is null or [] ? default
-                : batch[0].Action != SyncAction.Rename ? new ChangeNotice(domain.Name)
-                : new(domain.Name, Limits: true) { Others = [batch[0].User!.Address.Domain.Name] },
+            static done => ChangeNotice.OfEach(done ?? [], static step => step.ToNotice()),
             cancellationToken);
     }
 
@@ -344,7 +342,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
                 var tag = target[step.User!.Address.LocalPart.Length..target.LastIndexOf('@')];
                 var renamed = $"{step.Address.LocalPart}{tag}@{domain.Name}";
                 targets.Add([alias.Domain.Id.Value, alias.Name, position, target, renamed]);
-                DirectorySession.Announce(session, new(alias.Domain.Name));
+                DirectorySession.Announce(session, ChangeNotice.OfAddress(alias.ToString()));
             }
         }
 

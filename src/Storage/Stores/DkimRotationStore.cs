@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Stores;
 
@@ -51,7 +52,7 @@ internal sealed class DkimRotationStore(ISqlEngine engine)
                 "UPDATE signing_key SET is_active = 1, activated = $3 "
                 + "WHERE domain = $1 AND selector = $2 AND is_active = 0",
                 domain, selector, now.ToUnixTimeMilliseconds()),
-            static changed => changed > 0 ? ChangeNotice.Settings : default, cancellationToken)
+            changed => changed > 0 ? ChangeNotice.OfDomain(domain, Topics.Jobs) : default, cancellationToken)
             .ConfigureAwait(false) == 1;
 
     /// <summary>Returns when each active key of the domain was activated, by selector.</summary>

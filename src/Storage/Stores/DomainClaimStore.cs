@@ -105,7 +105,8 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
     /// </param>
     public Task<DirectoryChange> ActivateAsync(DomainClaim claim, bool byHost, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(claim.Tenant).Adding() with { DomainNames = [claim.Name] }, new ChangeNotice(claim.Name),
+            DirectoryScope.Of(claim.Tenant).Adding() with { DomainNames = [claim.Name] },
+            ChangeNotice.OfDomain(claim.Name),
             async session =>
             {
                 var hosted = await session.FindDomainAsync(claim.Name).ConfigureAwait(false)

@@ -39,8 +39,6 @@ internal sealed class DomainSettingStore(ISqlEngine engine)
         + "ON CONFLICT (domain, name) DO UPDATE SET value = excluded.value "
         + "WHERE domain_setting.value <> excluded.value";
 
-    private static readonly ChangeNotice s_notice = ChangeNotice.Settings;
-
     /// <summary>Returns the defaults for an unknown domain.</summary>
     public async ValueTask<DomainSettings> FindAsync(string domain, CancellationToken cancellationToken)
     {
@@ -81,12 +79,12 @@ internal sealed class DomainSettingStore(ISqlEngine engine)
                     "UPDATE domain_setting SET due = 0 WHERE domain = $1 AND name = $2", domain.Value, DkimRotationDays)
                     .ConfigureAwait(false);
             },
-            static changed => changed > 0 ? s_notice : default, cancellationToken);
+            changed => changed > 0 ? ChangeNotice.Of(domain, Topics.Jobs) : default, cancellationToken);
 
     public Task SetMtaStsAsync(DomainId domain, string? mode, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(domain), session => SetAsync(session, domain, MtaStsMode, mode),
-            static changed => changed > 0 ? s_notice : default, cancellationToken);
+            changed => changed > 0 ? ChangeNotice.Of(domain, Topics.Jobs) : default, cancellationToken);
 
     /// <param name="relay">The value of <see cref="DomainRecord.Relay"/>. Null also ends the trust.</param>
     public Task SetRelayAsync(DomainRecord domain, string? relay, CancellationToken cancellationToken) =>
@@ -94,13 +92,13 @@ internal sealed class DomainSettingStore(ISqlEngine engine)
             DirectoryScope.Of(domain),
             async session => await SetRelayAsync(session, domain.Id, relay).ConfigureAwait(false)
                 + (relay is null ? await SetAsync(session, domain.Id, RelayTrust, null).ConfigureAwait(false) : 0),
-            changed => changed > 0 ? new ChangeNotice(domain.Name) : default, cancellationToken);
+            changed => changed > 0 ? ChangeNotice.OfDomain(domain.Name, Topics.Private) : default, cancellationToken);
 
     /// <param name="networks">The value of <see cref="DomainRecord.TrustedServers"/>.</param>
     public Task SetTrustAsync(DomainRecord domain, string? networks, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(domain), session => SetAsync(session, domain.Id, RelayTrust, networks),
-            changed => changed > 0 ? new ChangeNotice(domain.Name) : default, cancellationToken);
+            changed => changed > 0 ? ChangeNotice.OfDomain(domain.Name, Topics.Private) : default, cancellationToken);
 
     public static ValueTask<int> SetRelayAsync(ISqlSession session, DomainId domain, string? relay) =>
         SetAsync(session, domain, "relay", relay);

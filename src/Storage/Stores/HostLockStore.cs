@@ -36,7 +36,7 @@ internal sealed class HostLockStore(ISqlEngine engine, TimeProvider time)
     public Task SetAsync(AccountRecord user, string? message, AuditEntry audit, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(user), session => SetAsync(session, s_users, user.Id.Value, message, audit),
-            isChanged => isChanged ? new ChangeNotice(user.DomainName) : default, cancellationToken);
+            isChanged => isChanged ? ChangeNotice.Of(user) : default, cancellationToken);
 
     /// <summary>Deletes lifted locks whose pause of expiry is over.</summary>
     /// <returns>True if there may be more.</returns>

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.Secrets;
 
@@ -20,11 +21,8 @@ internal interface ISqlReader
 /// <summary>Abstracts SQLite and PostgreSQL for the stores that are written once for both.</summary>
 internal interface ISqlEngine : ISqlReader
 {
-    /// <summary>Raised on every node after a change, for each domain or topic in its notice.</summary>
-    event Action<string> DirectoryChanged;
-
-    /// <summary>Raised on every node after a change that may affect quotas or retention.</summary>
-    event Action LimitsChanged;
+    /// <summary>Raised on every node after a change. Features subscribe to the node's cache instead.</summary>
+    event Action<ImmutableArray<Notice>> Noticed;
 
     /// <summary>
     /// Runs one transaction, which is durable when the task completes. Its loss in a failover stops all nodes, unless
@@ -55,7 +53,7 @@ internal interface ISqlEngine : ISqlReader
     /// Runs one transaction that changes the directory. Those with overlapping scopes run one at a time in the whole
     /// cluster, so what one has read in its scope is still true when it writes. Only they may add or delete mailboxes.
     /// </summary>
-    /// <param name="notice">Derives from the result which caches all nodes must drop.</param>
+    /// <param name="notice">Derives from the result which objects have changed.</param>
     /// <exception cref="StoreUnavailableException">Nothing was written, or the outcome is unknown.</exception>
     Task<T> ChangeAsync<T>(
         DirectoryScope scope, Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice,

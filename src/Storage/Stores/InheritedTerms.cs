@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Shared;
 
 namespace MailCluster.Storage.Stores;
 
@@ -60,8 +61,8 @@ internal static class InheritedTerms
         var removed = await session.ListAsync(
             FindRemoved, static row => (Name: row.Text(0), Id: row.Number(1), HasTerms: row.Number(2) != 0),
             -domain.Tenant.Value, Folded.Domain(domain.Name), added.Keys.ToArray()).ConfigureAwait(false);
-        var pairs = removed.DistinctBy(static user => user.Name).Where(static user => user.HasTerms)
-            .Select(object?[] (user) => [added[user.Name], user.Id]).ToArray();
+        var heirs = removed.DistinctBy(static user => user.Name).Where(static user => user.HasTerms).ToArray();
+        var pairs = heirs.Select(object?[] (user) => [added[user.Name], user.Id]).ToArray();
         if (pairs is [])
         {
             return;
@@ -72,6 +73,7 @@ internal static class InheritedTerms
             _ = await session.RunEachAsync(sql, pairs).ConfigureAwait(false);
         }
 
-        DirectorySession.Announce(session, SendingStore.Notice);
+        DirectorySession.Announce(
+            session, ChangeNotice.OfEach(heirs, user => ChangeNotice.Of(new AccountId(added[user.Name]), Topics.Mail)));
     }
 }

@@ -64,7 +64,7 @@ internal sealed class InvitationStore(ISqlEngine engine, TimeProvider time)
     public Task<DirectoryChange> AcceptAsync(
         Invitee person, byte[] hash, ScramKeys keys, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.OfLogin(person.LoginId), new ChangeNotice(person.User?.DomainName),
+            DirectoryScope.OfLogin(person.LoginId), ChangeNotice.Of(person.User, Topics.Private),
             async session =>
             {
                 if (await FindAsync(session, hash).ConfigureAwait(false) is null

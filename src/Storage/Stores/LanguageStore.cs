@@ -14,7 +14,7 @@ internal sealed class LanguageStore(ISqlEngine engine)
 
     public Task<DirectoryChange> SetAsync(TenantId tenant, string? tag, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(tenant), ChangeNotice.Of(tenant, limits: true),
+            DirectoryScope.Of(tenant), ChangeNotice.Of(tenant, Topics.Directory | Topics.Limits),
             session => session.ChangeRowAsync("UPDATE tenant SET language = $2 WHERE id = $1", tenant.Value, tag),
             cancellationToken);
 
@@ -24,14 +24,10 @@ internal sealed class LanguageStore(ISqlEngine engine)
     public Task SetOfBrowserAsync(AccountRecord user, string? tag, CancellationToken cancellationToken) =>
         SetAsync(user, "browser_language", tag, cancellationToken);
 
-    /// <remarks>
-    /// The cached limits have the language too, but a user must not be able to drop those of the whole host. Another
-    /// node renews them when it next looks the address up, or after <see cref="ChangeTopic.CacheLifetime"/>.
-    /// </remarks>
     private Task<DirectoryChange> SetAsync(
         AccountRecord user, string column, string? tag, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
+            DirectoryScope.Of(user), ChangeNotice.Of(user, Topics.Private),
             session => session.ChangeRowAsync(
                 $"UPDATE account SET {column} = $3 WHERE id = $1 AND tenant = $2", user.Id.Value, user.Tenant.Value,
                 tag),

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
@@ -66,13 +67,13 @@ internal static class LimitFields
         var storage = fields.NumberOrNull($"{table}.storage_octets");
         var warning = fields.NumberOrNull($"{table}.warning_percent");
         var retention = fields.NumberOrNull($"{table}.retention_days");
-        return row => new(storage(row), (int?)warning(row), (int?)retention(row));
+        return row => SharedValues.Of(new MailboxLimits(storage(row), (int?)warning(row), (int?)retention(row)));
     }
 
     public static Func<ISqlRow, MailboxLimits> OwnLimits(SqlFields fields, string table)
     {
         var storage = fields.NumberOrNull($"{table}.own_storage_octets");
         var retention = fields.NumberOrNull($"{table}.own_retention_days");
-        return row => new(storage(row), null, (int?)retention(row));
+        return row => SharedValues.Of(new MailboxLimits(storage(row), null, (int?)retention(row)));
     }
 }

@@ -20,7 +20,7 @@ internal sealed class MasterLoginStore(ISqlEngine engine)
     /// <summary>Granting also revokes the links and the recovery address, which the help desk may control.</summary>
     public Task<DirectoryChange> SetAsync(AccountRecord user, bool isMaster, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
+            DirectoryScope.Of(user), ChangeNotice.Of(user),
             async session =>
             {
                 if (isMaster)

@@ -10,15 +10,13 @@ internal sealed record TargetLimits(PartyLimit Storage, PartyLimit Warning, Kept
 /// <summary>Changes the host's and the tenant's limits together. <see cref="QuotaStore"/> reads them.</summary>
 internal sealed class PartyLimitStore(ISqlEngine engine)
 {
-    private static readonly ChangeNotice Notice = new(null, Limits: true);
-
     /// <param name="byParty">Adds the node's configured defaults to the stored values.</param>
     /// <param name="change">Runs inside the transaction. If it returns null, nothing is written.</param>
     /// <returns>Conflict if nothing was to be written.</returns>
     public Task<DirectoryChange> ChangeAsync(
         LimitTarget target, Func<LimitLevels, PartyLimits> byParty, Func<TargetLimits, TargetLimits?> change,
-        CancellationToken cancellationToken) => engine.ChangeAsync(
-        QuotaStore.ScopeOf(target), Notice, session => ChangeAsync(session, target, byParty, change),
+        CancellationToken cancellationToken) => QuotaStore.ChangeAsync(
+        engine, target, session => ChangeAsync(session, target, byParty, change),
         cancellationToken);
 
     /// <summary>Replaces the exceptions for kept retention times by the host's own values.</summary>
@@ -56,7 +54,7 @@ internal sealed class PartyLimitStore(ISqlEngine engine)
     public Task<DirectoryChange> EnforceAsync(
         LimitTarget target, Func<OwnRetentions, bool> isConfirmed, CancellationToken cancellationToken)
     {
-        return engine.ChangeAsync(QuotaStore.ScopeOf(target), Notice, RunAsync, cancellationToken);
+        return QuotaStore.ChangeAsync(engine, target, RunAsync, cancellationToken);
 
         async ValueTask<DirectoryChange> RunAsync(ISqlSession session)
         {
@@ -83,7 +81,8 @@ internal sealed class PartyLimitStore(ISqlEngine engine)
         }
         else if (known != days)
         {
-            _ = await engine.ChangeAsync(DirectoryScope.All, Notice, KeepAsync, cancellationToken)
+            var notice = ChangeNotice.OfAll(Topics.Limits);
+            _ = await engine.ChangeAsync(DirectoryScope.All, notice, KeepAsync, cancellationToken)
                 .ConfigureAwait(false);
         }
 

@@ -36,7 +36,7 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
     public Task<DirectoryChange> SetForeignHashAsync(
         AccountRecord account, string hash, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
+            DirectoryScope.Of(account), ChangeNotice.Of(account, Topics.Private),
             async session => await session.ChangeRowAsync(
                 SetForeignHash,
                 await CredentialWriter.TextAsync(session, CredentialColumn.ImportedHash, hash).ConfigureAwait(false),
@@ -46,7 +46,7 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
     public Task<DirectoryChange> AddAppPasswordAsync(
         AccountRecord account, AppPassword password, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
+            DirectoryScope.Of(account), ChangeNotice.Of(account, Topics.Private),
             async session =>
             {
                 if (await LockAsync(session, account).ConfigureAwait(false) is not { } current
@@ -65,7 +65,7 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
     public Task<DirectoryChange> RemoveAppPasswordAsync(
         AccountRecord account, string name, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
+            DirectoryScope.Of(account), ChangeNotice.Of(account, Topics.Private),
             async session =>
             {
                 if (await LockAsync(session, account).ConfigureAwait(false) is not { } current)
@@ -99,9 +99,7 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
     public Task<ImportResult> ImportAsync(DirectoryImport import, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             UserImport.ScopeOf(import), session => UserImport.RunAsync(session, import, time.GetUtcNow()),
-            result => !result.Faults.IsEmpty || import.IsDryRun ? default
-                : ChangeNotice.Of(
-                    UserImport.DomainsOf(import), import.Users.Any(static user => user.StorageOctets is not null)),
+            result => !result.Faults.IsEmpty || import.IsDryRun ? default : UserImport.NoticeOf(import),
                 cancellationToken);
 
     private static ValueTask<string?> TextAsync(ISqlSession session, ImmutableArray<AppPassword> passwords) =>

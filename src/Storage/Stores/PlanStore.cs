@@ -56,7 +56,7 @@ internal sealed class PlanStore(ISqlEngine engine)
         if (plan is not null && await session.NumberAsync(
             "SELECT 1 FROM plan_sending WHERE plan = $1 AND name = 'pool'", plan).ConfigureAwait(false) is not null)
         {
-            DirectorySession.Announce(session, SendingStore.Notice);
+            DirectorySession.Announce(session, SendingOwner.Host.Notice);
         }
     }
 
@@ -121,7 +121,7 @@ internal sealed class PlanStore(ISqlEngine engine)
     /// <returns>NotFound if the user is gone, and Conflict if the plan is.</returns>
     public Task<DirectoryChange> AssignAsync(AccountRecord user, string? plan, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(user), new ChangeNotice(user.DomainName, Limits: true),
+            DirectoryScope.Of(user), ChangeNotice.Of(user, Topics.Directory | Topics.Limits),
             async session => !await HoldAsync(session, plan).ConfigureAwait(false) ? DirectoryChange.Conflict
                 : await session.ChangeRowAsync(
                     "UPDATE account SET plan = nullif($2, '') WHERE id = $1 AND removed IS NULL", user.Id.Value,
@@ -150,10 +150,22 @@ internal sealed class PlanStore(ISqlEngine engine)
                 plan.Sending.Select(object?[] (one) => [name, one.Key, one.Value])).ConfigureAwait(false);
         }
 
-        // Only switches are cached with the users. The limits on users and domains are not cached at all.
-        DirectorySession.Announce(session, new(
-            (before.Off, before.On) == (now.Off, now.On) ? null : ChangeTopic.Everything,
-            hasOtherSending || (before.Tenant.Octets, before.MailboxOctets) != (now.Tenant.Octets, now.MailboxOctets)));
+        // The limits on users and domains are not cached.
+        var topics = hasOtherSending ? Topics.Mail : Topics.None;
+        if ((before.Off, before.On) != (now.Off, now.On))
+        {
+            topics |= Topics.Directory;
+        }
+
+        if ((before.Tenant.Octets, before.MailboxOctets) != (now.Tenant.Octets, now.MailboxOctets))
+        {
+            topics |= Topics.Limits;
+        }
+
+        if (topics != Topics.None)
+        {
+            DirectorySession.Announce(session, ChangeNotice.OfPlan(name, topics));
+        }
     }
 
     private static async ValueTask<bool> HasPoolsAsync(ISqlSession session, ServicePlan plan)

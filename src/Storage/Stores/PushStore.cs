@@ -17,10 +17,6 @@ internal sealed class PushStore(ISqlEngine engine)
 
     private const string One = "WHERE account = $1 AND id = $2";
 
-    /// <summary>Returns the user whose subscriptions have changed, or null if the notice is another one.</summary>
-    public static AccountId? ParseNotice(string name) =>
-        name.Split('.') is [var id, "push", "invalid"] && long.TryParse(id, out var number) ? new(number) : null;
-
     /// <summary>Returns the cluster's key. If there is none yet, the first node to store one decides.</summary>
     public async Task<byte[]> GetKeyAsync(Func<byte[]> create)
     {
@@ -85,7 +81,7 @@ internal sealed class PushStore(ISqlEngine engine)
     /// <summary>Notifies all nodes, because the one that owns the user's mailbox sends the messages.</summary>
     private async Task<bool> ChangeAsync(PushRow row, string sql, object?[] values) => await engine.ChangeAsync(
         new DirectoryScope { Logins = [row.Account.Value] },
-        new ChangeNotice(FormattableString.Invariant($"{row.Account.Value}.push.invalid")),
+        ChangeNotice.Of(row.Account, Topics.Push),
         session => session.ChangeRowAsync(sql, [row.Account.Value, row.Id, .. values]), CancellationToken.None)
         .ConfigureAwait(false) == DirectoryChange.Done;
 }

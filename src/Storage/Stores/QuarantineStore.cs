@@ -106,7 +106,7 @@ internal sealed class QuarantineStore(ISqlEngine engine)
                 : session.RunAsync(
                     SetRule, tenant.Value, (long)rule.KeepFor.TotalMilliseconds, rule.ForUsers ? 1L : 0L,
                     rule.HasDigest ? 1L : 0L),
-            static changed => changed > 0 ? ChangeNotice.Settings with { Limits = true } : default, cancellationToken);
+            changed => changed > 0 ? ChangeNotice.Of(tenant, Topics.Mail | Topics.Jobs) : default, cancellationToken);
 
     public Task AddAsync(IReadOnlyList<QuarantineEntry> entries, CancellationToken cancellationToken)
     {

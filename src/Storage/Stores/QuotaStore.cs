@@ -2,6 +2,7 @@ using System.Diagnostics;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Notices;
 
 namespace MailCluster.Storage.Stores;
 
@@ -23,12 +24,14 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
     private static readonly SqlQuery<LimitLevels> Accounts = SqlQuery.Select(
         "FROM account a JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant", LimitFields.OfAccount);
 
-    public static SqlQuery<LimitLevels> FindMailbox { get; } = Accounts.Append("WHERE a.id = $1");
+    private static readonly SqlQuery<LimitLevels> FindMailbox = Accounts.Append("WHERE a.id = $1");
+
+    private readonly ReleasedEvents _events = new(engine);
 
     public event Action Changed
     {
-        add => engine.LimitsChanged += value;
-        remove => engine.LimitsChanged -= value;
+        add => _events.LimitsChanged += value;
+        remove => _events.LimitsChanged -= value;
     }
 
     public ValueTask<LimitLevels?> FindAsync(LimitTarget target, CancellationToken cancellationToken) =>
@@ -36,8 +39,8 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
 
     public Task<DirectoryChange> ChangeAsync(
         LimitTarget target, Func<MailboxLimits, MailboxLimits> change, CancellationToken cancellationToken) =>
-        engine.ChangeAsync(
-            ScopeOf(target), new ChangeNotice(null, Limits: true),
+        ChangeAsync(
+            engine, target,
             async session =>
             {
                 if (await FindAsync(session, target).ConfigureAwait(false) is not { } found)
@@ -92,7 +95,41 @@ internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : 
         _ => ("account", "id = $1", found.Id!.Value.Value),
     };
 
-    public static DirectoryScope ScopeOf(LimitTarget target) => target switch
+    /// <summary>Runs a change of the target's limits, and notifies all nodes if it succeeds.</summary>
+    public static Task<DirectoryChange> ChangeAsync(
+        ISqlEngine engine, LimitTarget target, Func<ISqlSession, ValueTask<DirectoryChange>> change,
+        CancellationToken cancellationToken) => engine.ChangeAsync(
+        ScopeOf(target), default(ChangeNotice),
+        async session =>
+        {
+            var result = await change(session).ConfigureAwait(false);
+            if (result == DirectoryChange.Done)
+            {
+                DirectorySession.Announce(session, await NoticeAsync(session, target).ConfigureAwait(false));
+            }
+
+            return result;
+        },
+        cancellationToken);
+
+    private static async ValueTask<ChangeNotice> NoticeAsync(ISqlSession session, LimitTarget target)
+    {
+        if (target is LimitTarget.Tenant tenant)
+        {
+            var ids = await session.NumbersAsync("SELECT id FROM tenant WHERE folded = $1", Folded.Tenant(tenant.Name))
+                .ConfigureAwait(false);
+            return ChangeNotice.OfEach(ids, static id => ChangeNotice.Of(new TenantId(id), Topics.Limits));
+        }
+
+        return target switch
+        {
+            LimitTarget.Domain domain => ChangeNotice.OfDomain(domain.Name, Topics.Limits),
+            LimitTarget.Account user => ChangeNotice.OfAddress($"{user.LocalPart}@{user.DomainName}", Topics.Limits),
+            _ => ChangeNotice.Of(new AccountId(((LimitTarget.Mailbox)target).Id.Value), Topics.Limits),
+        };
+    }
+
+    private static DirectoryScope ScopeOf(LimitTarget target) => target switch
     {
         LimitTarget.Tenant tenant => DirectoryScope.OfTenant(tenant.Name),
         LimitTarget.Domain domain => DirectoryScope.OfDomain(domain.Name),

@@ -103,8 +103,10 @@ internal static class RemovedAccounts
         }
 
         await RemovedDomains.RestoreAsync(session, account.Domain, domain).ConfigureAwait(false);
+        DirectorySession.Announce(session, ChangeNotice.OfMember(domain.Tenant, name, domainName));
         if (account.Domain != domain.Id.Value)
         {
+            DirectorySession.Announce(session, ChangeNotice.OfDomain(domainName, Topics.Directory | Topics.Limits));
             var retention = await OwnRetentions.OfMailboxesAsync(session, [account.Id]).ConfigureAwait(false);
             await retention.RestoreAsync(session).ConfigureAwait(false);
         }

@@ -83,6 +83,7 @@ internal sealed class RemovedStore(
                 await RemovedAccounts.HideAsync(
                     session, new(found.Domain, found.Tenant, found.DomainName), [found.Id.Value], RemovalTime)
                     .ConfigureAwait(false);
+                DirectorySession.Announce(session, ChangeNotice.OfMember(found.Tenant, localPart, domain));
                 return (DirectoryChange.Done, [found.Id.Value]);
             },
             cancellationToken);
@@ -94,7 +95,7 @@ internal sealed class RemovedStore(
     public Task<DirectoryChange> RestoreAccountAsync(
         string localPart, string domain, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.OfDomain(domain), new ChangeNotice(domain, Limits: true),
+            DirectoryScope.OfDomain(domain), default(ChangeNotice),
             session => RemovedAccounts.RestoreAsync(session, localPart, domain, RemovalTime), cancellationToken);
 
     public async Task<int> EraseAccountsAsync(string localPart, string domain, CancellationToken cancellationToken)
@@ -170,6 +171,7 @@ internal sealed class RemovedStore(
             _ = await RemovedDomains.EraseAsync(session, found.Id.Value).ConfigureAwait(false);
         }
 
+        DirectorySession.Announce(session, ChangeNotice.OfDomain(domain, Topics.Directory | Topics.Limits));
         return (DirectoryChange.Done, accounts);
     }
 
@@ -178,9 +180,7 @@ internal sealed class RemovedStore(
         CancellationToken cancellationToken)
     {
         var (change, accounts) = await engine.ChangeAsync(
-            DirectoryScope.OfDomain(domain),
-            remove, result => result.Change == DirectoryChange.Done ? new(domain, Limits: true) : default,
-            cancellationToken).ConfigureAwait(false);
+            DirectoryScope.OfDomain(domain), remove, static _ => default, cancellationToken).ConfigureAwait(false);
         if (!KeepsAccounts)
         {
             try

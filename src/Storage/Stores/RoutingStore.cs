@@ -14,7 +14,7 @@ internal sealed class RoutingStore(ISqlEngine engine)
         """;
 
     public Task SetAsync(DomainRecord domain, DomainRouting routing, CancellationToken cancel) => engine.ChangeAsync(
-        DirectoryScope.Of(domain), new ChangeNotice(domain.Name),
+        DirectoryScope.Of(domain), ChangeNotice.OfDomain(domain.Name, Topics.Private),
         session => session.ChangeRowAsync(
             "UPDATE domain SET routing = $2 WHERE id = $1 AND routing <> $2", domain.Id.Value, (long)routing),
         cancel);
@@ -23,7 +23,7 @@ internal sealed class RoutingStore(ISqlEngine engine)
     {
         using var bookkeeping = new Bookkeeping();
         _ = await engine.ChangeAsync(
-            DirectoryScope.Of(domain), new ChangeNotice(domain.Name),
+            DirectoryScope.Of(domain), ChangeNotice.OfDomain(domain.Name, Topics.Private),
             session => session.ChangeRowAsync(SetLocation, domain.Id.Value, domain.Name, (long)location),
             CancellationToken.None).ConfigureAwait(false);
     }

@@ -52,7 +52,7 @@ internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
     /// <returns>Conflict if <paramref name="change"/> returned null.</returns>
     public async Task<DirectoryChange> ChangeAsync(
         long owner, Func<ImmutableArray<FactorRow>, IEnumerable<FactorRow>?> change,
-        CancellationToken cancellationToken) => (await engine.ChangeAsync<(DirectoryChange Change, string? Domain)>(
+        CancellationToken cancellationToken) => (await engine.ChangeAsync<(DirectoryChange Change, AccountRecord? User)>(
         DirectoryScope.OfLogin(owner),
         async session =>
         {
@@ -70,9 +70,10 @@ internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
             }
 
             await WriteAsync(session, owner, old, wanted).ConfigureAwait(false);
-            return (DirectoryChange.Done, account?.DomainName);
+            return (DirectoryChange.Done, account);
         },
-        static done => new ChangeNotice(done.Domain), cancellationToken).ConfigureAwait(false)).Change;
+        static done => ChangeNotice.Of(done.User, Topics.Private),
+        cancellationToken).ConfigureAwait(false)).Change;
 
     /// <summary>
     /// Counts a TOTP code before it is checked, so that parallel requests cannot exceed the limit. Returns false if

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared;
 
 namespace MailCluster.Storage.Stores;
 
@@ -17,18 +18,6 @@ internal sealed class SenderListStore(ISqlEngine engine) : ISenderLists
         "SELECT -tenant, pattern, allows, added FROM tenant_sender WHERE tenant = ANY ($1) AND pattern = ANY ($3) "
         + "UNION ALL SELECT mailbox, pattern, allows, added FROM user_sender WHERE mailbox = ANY ($2) "
         + "AND pattern = ANY ($3)";
-
-    /// <summary>Any user can cause this notice, so it must not empty the directory caches of all tenants.</summary>
-    private static readonly ChangeNotice s_notice = new(null, Limits: true);
-
-    /// <summary>Returns whether there is any list or quarantine.</summary>
-    public ValueTask<bool> IsUsedAsync() => OwnerQuery.SenderLists.IsUsedAsync(engine);
-
-    /// <summary>Returns those of the users that have a list, and of the tenants with a list or a quarantine.</summary>
-    /// <param name="owners">The values of <see cref="ListOwner"/>.</param>
-    public ValueTask<ImmutableArray<long>> FilterOwnersAsync(long[] owners) => OwnerQuery.SenderLists.FilterAsync(
-        engine, Array.FindAll(owners, static id => id > 0),
-        owners.Where(static id => id < 0).Select(static id => -id).ToArray());
 
     public async ValueTask<SenderMatches> MatchAsync(
         IReadOnlyCollection<ListOwner> owners, IEnumerable<ClaimedSender> senders, CancellationToken cancellationToken)
@@ -67,7 +56,7 @@ internal sealed class SenderListStore(ISqlEngine engine) : ISenderLists
     {
         var (table, column, id) = OwnerColumnOf(owner);
         var result = await engine.ChangeAsync<(DirectoryChange Change, bool IsFirst)>(
-            owner.IsTenant ? new() { Tenants = [id] } : DirectoryScope.OfLogin(id),
+            ScopeOf(owner),
             async session =>
             {
                 if (await session.NumberAsync($"SELECT id FROM {column} WHERE id = $1", id).ConfigureAwait(false)
@@ -95,14 +84,15 @@ internal sealed class SenderListStore(ISqlEngine engine) : ISenderLists
                     + $"WHERE {table}.allows <> excluded.allows").ConfigureAwait(false);
                 return (DirectoryChange.Done, others == 0);
             },
-            static result => result.IsFirst ? s_notice : default, cancellationToken).ConfigureAwait(false);
+            result => result.IsFirst ? NoticeOf(owner, Topics.Mail) : default, cancellationToken).ConfigureAwait(false);
         return result.Change;
     }
 
     public Task<DirectoryChange> RemoveAsync(ListOwner owner, string pattern, CancellationToken cancellationToken)
     {
         var (table, column, id) = OwnerColumnOf(owner);
-        return engine.WriteAsync(
+        return engine.ChangeAsync(
+            ScopeOf(owner), NoticeOf(owner, Topics.None),
             session => session.ChangeRowAsync($"DELETE FROM {table} WHERE {column} = $1 AND pattern = $2", id, pattern),
             cancellationToken);
     }
@@ -110,6 +100,13 @@ internal sealed class SenderListStore(ISqlEngine engine) : ISenderLists
     /// <summary>The owner's column has the name of the owner's table.</summary>
     internal static (string Table, string Column, long Id) OwnerColumnOf(ListOwner owner) =>
         owner.IsTenant ? ("tenant_sender", "tenant", -owner.Value) : ("user_sender", "mailbox", owner.Value);
+
+    private static DirectoryScope ScopeOf(ListOwner owner) =>
+        owner.IsTenant ? DirectoryScope.Of(new TenantId(-owner.Value)) : DirectoryScope.OfLogin(owner.Value);
+
+    private static ChangeNotice NoticeOf(ListOwner owner, Topics topics) => owner.IsTenant
+        ? ChangeNotice.Of(new TenantId(-owner.Value), topics)
+        : ChangeNotice.Of(new AccountId(owner.Value), topics);
 
     private static SenderEntry Read(ISqlRow row) =>
         new(new(row.Number(0)), row.Text(1), row.Number(2) != 0, row.Time(3));

@@ -20,6 +20,14 @@ internal readonly record struct SendingOwner(SendingLevel Level, object Key)
         _ => DirectoryScope.Host,
     };
 
+    public ChangeNotice Notice => Level switch
+    {
+        SendingLevel.Tenant => ChangeNotice.Of(new TenantId((long)Key), Topics.Mail),
+        SendingLevel.Domain => ChangeNotice.Of(new DomainId((long)Key), Topics.Mail),
+        SendingLevel.User => ChangeNotice.Of(new AccountId((long)Key), Topics.Mail),
+        _ => ChangeNotice.OfHost(Topics.Mail),
+    };
+
     /// <summary>The table of the settings, and its column for the owner.</summary>
     public (string Table, string Column) Location => Level switch
     {
@@ -47,7 +55,7 @@ internal readonly record struct SendingOwner(SendingLevel Level, object Key)
 }
 
 /// <summary>Stores sending settings and send-as grants. All nodes are notified of a change.</summary>
-internal sealed class SendingStore : ISendingStore, IDisposable
+internal sealed class SendingStore(ISqlEngine engine) : ISendingStore
 {
     /// <summary>Every node holds all destinations in memory.</summary>
     public const int DestinationsMax = 10_000;
@@ -62,19 +70,6 @@ internal sealed class SendingStore : ISendingStore, IDisposable
         + "SELECT coalesce((SELECT tenant FROM domain d WHERE d.id = s.domain), 0) FROM domain_setting s "
         + $"WHERE {NamesPool} AND name = 'pool' AND value <> $1 UNION ALL SELECT id FROM tenant "
         + "WHERE plan IS NOT NULL AND plan IN (SELECT plan FROM plan_sending WHERE name = 'pool' AND value <> $1)";
-
-    public static readonly ChangeNotice Notice = new(null, Limits: true);
-
-    private readonly ISqlEngine _engine;
-
-    public SendingStore(ISqlEngine engine)
-    {
-        _engine = engine;
-        engine.LimitsChanged += OnLimitsChanged;
-        engine.DirectoryChanged += OnDirectoryChanged;
-    }
-
-    public event Action<string>? Changed;
 
     /// <summary>Selects the pools of a tenant's domains.</summary>
     /// <param name="tenant">The expression for the tenant's id.</param>
@@ -99,28 +94,26 @@ internal sealed class SendingStore : ISendingStore, IDisposable
         };
 
     public ValueTask<SendingRules> ReadRulesAsync(CancellationToken cancellationToken) =>
-        _engine.ReadAsync(ReadRulesAsync, cancellationToken);
+        engine.ReadAsync(ReadRulesAsync, cancellationToken);
 
+    /// <summary>Returns the host's rules with the settings of one tenant and its domains added.</summary>
     public ValueTask<SendingRules> WithTenantAsync(
         SendingRules rules, TenantId tenant, CancellationToken cancellationToken) =>
-        tenant == default || (!rules.HasTenantValues && rules.Pools.Count == 0) ? new(rules)
-        : _engine.ReadAsync(session => WithTenantAsync(session, rules, tenant), cancellationToken);
-
-    public ValueTask<Dictionary<string, string>> ReadUserAsync(AccountId user, CancellationToken cancellationToken) =>
-        ReadAsync(new(SendingLevel.User, user.Value), cancellationToken);
+        tenant == default ? new(rules)
+        : engine.ReadAsync(session => WithTenantAsync(session, rules, tenant), cancellationToken);
 
     public ValueTask<Dictionary<string, string>> ReadAsync(SendingOwner of, CancellationToken cancellationToken) =>
-        _engine.ReadAsync(session => ReadAsync(session, of), cancellationToken);
+        engine.ReadAsync(session => ReadAsync(session, of), cancellationToken);
 
     /// <summary>Stores the values in one transaction. A null value removes the setting.</summary>
     /// <returns>NotFound if the owner or a pool is gone, and Conflict if there are too many destinations.</returns>
     public Task<DirectoryChange> SetAsync(
         SendingOwner of, IReadOnlyDictionary<string, string?> values, CancellationToken cancellationToken) =>
-        _engine.ChangeAsync(
-            of.Scope, Notice, session => SetAsync(session, of, values), cancellationToken);
+        engine.ChangeAsync(
+            of.Scope, of.Notice, session => SetAsync(session, of, values), cancellationToken);
 
     public ValueTask<ImmutableArray<SendAsGrant>> ListGrantsAsync(
-        AccountId user, CancellationToken cancellationToken) => _engine.ReadAsync(
+        AccountId user, CancellationToken cancellationToken) => engine.ReadAsync(
         session => session.ListAsync(
             "SELECT address, is_external FROM send_as WHERE account = $1 ORDER BY address",
             static row => new SendAsGrant(row.Text(0), row.Number(1) != 0), user.Value),
@@ -129,8 +122,8 @@ internal sealed class SendingStore : ISendingStore, IDisposable
     /// <returns>NotFound if the user is gone, and Conflict if the user has too many grants.</returns>
     public Task<DirectoryChange> AddGrantAsync(
         AccountId user, SendAsGrant grant, CancellationToken cancellationToken) =>
-        _engine.ChangeAsync(
-            DirectoryScope.OfLogin(user.Value), Notice,
+        engine.ChangeAsync(
+            DirectoryScope.OfLogin(user.Value), ChangeNotice.Of(user, Topics.Mail),
             async session =>
             {
                 if (await session.NumberAsync(
@@ -149,17 +142,11 @@ internal sealed class SendingStore : ISendingStore, IDisposable
 
     public Task<DirectoryChange> RemoveGrantAsync(
         AccountId user, string address, CancellationToken cancellationToken) =>
-        _engine.ChangeAsync(
-            DirectoryScope.OfLogin(user.Value), Notice,
+        engine.ChangeAsync(
+            DirectoryScope.OfLogin(user.Value), ChangeNotice.Of(user, Topics.Mail),
             session => session.ChangeRowAsync(
                 "DELETE FROM send_as WHERE account = $1 AND address = $2", user.Value, address),
             cancellationToken);
-
-    public void Dispose()
-    {
-        _engine.LimitsChanged -= OnLimitsChanged;
-        _engine.DirectoryChanged -= OnDirectoryChanged;
-    }
 
     private static async ValueTask<SendingRules> ReadRulesAsync(ISqlSession session)
     {
@@ -171,20 +158,13 @@ internal sealed class SendingStore : ISendingStore, IDisposable
             static row => (row.Text(0), row.Text(1), row.Text(2)));
         var ofHost = new SqlLookup<(string, string)>(
             "SELECT name, value FROM tenant_sending WHERE tenant = 0", static row => (row.Text(0), row.Text(1)));
-        var isSet = new SqlLookup<(bool ByTenant, bool ByUser)>(
-            "SELECT (SELECT max(tenant) FROM tenant_sending), (SELECT max(account) FROM account_sending), "
-            + "(SELECT max(plan) FROM plan_sending), (SELECT max(plan) FROM account WHERE plan IS NOT NULL)",
-            static row => (
-                row.NumberOrNull(0) > 0 || !row.IsNull(2), !row.IsNull(1) || !(row.IsNull(2) || row.IsNull(3))));
-        await session.LookUpAsync(ofDestinations, ofHost, isSet).ConfigureAwait(false);
+        await session.LookUpAsync(ofDestinations, ofHost).ConfigureAwait(false);
         return new SendingRules
         {
             Pools = pools.ToDictionary(static pool => pool.Name),
             Tenants = new() { [default] = ofHost.Rows.ToDictionary() },
             Destinations = ByOwner(ofDestinations.Rows),
             TenantsWithPool = [.. withPool.Where(static id => id != 0).Select(static id => new TenantId(id))],
-            HasTenantValues = isSet.Rows[0].ByTenant,
-            HasUserValues = isSet.Rows[0].ByUser,
         };
     }
 
@@ -246,8 +226,4 @@ internal sealed class SendingStore : ISendingStore, IDisposable
 
         return DirectoryChange.Done;
     }
-
-    private void OnLimitsChanged() => Changed?.Invoke("");
-
-    private void OnDirectoryChanged(string domain) => Changed?.Invoke(domain);
 }

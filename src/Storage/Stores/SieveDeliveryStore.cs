@@ -5,7 +5,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Storage.Stores;
 
-internal sealed class SieveDeliveryStore : ISieveDeliveryStore, IDisposable
+internal sealed class SieveDeliveryStore(ISqlEngine engine) : ISieveDeliveryStore
 {
     /// <summary>The marks that a mailbox keeps. Beyond it, those that expire first are deleted.</summary>
     public const long MarksMax = 10_000;
@@ -18,47 +18,20 @@ internal sealed class SieveDeliveryStore : ISieveDeliveryStore, IDisposable
         "INSERT INTO sieve_mark (mailbox, hash, expires) SELECT id, $2, $3 FROM mailbox WHERE id = $1 "
         + "ON CONFLICT (mailbox, hash) DO UPDATE SET expires = excluded.expires";
 
-    private readonly ISqlEngine _engine;
-
-    public SieveDeliveryStore(ISqlEngine engine)
-    {
-        _engine = engine;
-        engine.DirectoryChanged += OnChanged;
-    }
-
-    public event Action<SieveOwner?>? Changed;
-
     /// <summary>Returns the statements that the commit path of either engine runs for the operation.</summary>
     public static IEnumerable<(string Sql, object[] Values)> StatementsOf(StoreOperation operation) =>
         operation is not StoreOperation.RecordSieveMarks record ? [] : record.Marks
             .Select(mark => (Mark, (object[])[record.Mailbox.Value, mark.Key, mark.Expires.ToUnixTimeMilliseconds()]))
             .Prepend((Trim, [record.Mailbox.Value, record.Now.ToUnixTimeMilliseconds(), MarksMax]));
 
-    public ValueTask<bool> IsUsedAsync(bool byUsers) =>
-        (byUsers ? OwnerQuery.UserScripts : OwnerQuery.TenantScripts).IsUsedAsync(_engine);
-
-    public ValueTask<ImmutableArray<long>> FilterOwnersAsync(bool areUsers, long[] ids) =>
-        (areUsers ? OwnerQuery.UserScripts : OwnerQuery.TenantScripts).FilterAsync(_engine, ids);
-
-    public ValueTask<StoredScript?> FindAsync(SieveOwner owner, string? name) => _engine.ReadAsync(
+    public ValueTask<StoredScript?> FindAsync(SieveOwner owner, string? name) => engine.ReadAsync(
         session => name is null
             ? SieveScriptStore.GetActiveAsync(session, owner) : SieveScriptStore.GetAsync(session, owner, name),
         CancellationToken.None);
 
     public async ValueTask<bool> HasMarkAsync(MailboxId mailbox, string key, DateTimeOffset now) =>
-        await _engine.ReadAsync(
+        await engine.ReadAsync(
             session => session.NumberAsync(
                 "SELECT expires FROM sieve_mark WHERE mailbox = $1 AND hash = $2", mailbox.Value, key),
             CancellationToken.None).ConfigureAwait(false) > now.ToUnixTimeMilliseconds();
-
-    public void Dispose() => _engine.DirectoryChanged -= OnChanged;
-
-    private void OnChanged(string domain)
-    {
-        var owner = SieveNotice.Parse(domain);
-        if (owner is not null || domain.Length == 0)
-        {
-            Changed?.Invoke(owner);
-        }
-    }
 }

@@ -164,5 +164,5 @@ internal sealed class SieveScriptStore(ISqlEngine engine, TimeProvider time) : I
             async session => await ExistsAsync(session, owner).ConfigureAwait(false)
                 ? await change(session, await ListAsync(session, owner).ConfigureAwait(false)).ConfigureAwait(false)
                 : ScriptRules.NotFound,
-            outcome => outcome.IsDone ? SieveNotice.Of(owner) : default, cancellationToken);
+            outcome => outcome.IsDone ? ChangeNotice.OfScripts(owner) : default, cancellationToken);
 }

@@ -30,7 +30,7 @@ internal sealed class SigningKeyStore(ISqlEngine engine, SecretProtector secrets
     {
         var stored = secrets.Protect(SecretColumns.DkimKey, key.PrivateKey.Span);
         return await engine.ChangeAsync(
-            DirectoryScope.OfDomain(key.Domain), ChangeNotice.Settings,
+            DirectoryScope.OfDomain(key.Domain), ChangeNotice.OfDomain(key.Domain, Topics.Jobs),
             async session =>
             {
                 var domain = DomainName.ToAscii(key.Domain);
@@ -91,6 +91,6 @@ internal sealed class SigningKeyStore(ISqlEngine engine, SecretProtector secrets
     private Task<DirectoryChange> ChangeAsync(
         string domain, string sql, CancellationToken cancellationToken, params object[] values) =>
         engine.ChangeAsync(
-            DirectoryScope.OfDomain(domain), ChangeNotice.Settings,
+            DirectoryScope.OfDomain(domain), ChangeNotice.OfDomain(domain, Topics.Jobs),
             session => session.ChangeRowAsync(sql, values), cancellationToken);
 }

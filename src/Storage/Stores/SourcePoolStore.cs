@@ -67,7 +67,7 @@ internal sealed class SourcePoolStore(ISqlEngine engine)
     /// <summary>Adds a pool, or replaces its addresses.</summary>
     /// <returns>Conflict if all pools together would have too many addresses.</returns>
     public Task<DirectoryChange> SetAsync(SourcePool pool, CancellationToken cancellationToken) => engine.ChangeAsync(
-        DirectoryScope.Host, SendingStore.Notice,
+        DirectoryScope.Host, SendingOwner.Host.Notice,
         async session =>
         {
             if (await session.NumberAsync("SELECT count(*) FROM source_address WHERE pool <> $1", pool.Name)
@@ -90,7 +90,7 @@ internal sealed class SourcePoolStore(ISqlEngine engine)
 
     /// <returns>Conflict if the pool is assigned.</returns>
     public Task<DirectoryChange> RemoveAsync(string pool, CancellationToken cancellationToken) => engine.ChangeAsync(
-        DirectoryScope.All, SendingStore.Notice,
+        DirectoryScope.All, SendingOwner.Host.Notice,
         async session =>
         {
             if (await session.NumberAsync(CountAssignments, pool).ConfigureAwait(false) > 0)

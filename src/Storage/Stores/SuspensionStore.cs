@@ -100,5 +100,5 @@ internal sealed class SuspensionStore(ISqlEngine engine)
                 done?.Describe(audit);
                 return done;
             },
-            done => done is { IsChange: true } ? new ChangeNotice(user.DomainName) : default, cancellationToken);
+            done => done is { IsChange: true } ? ChangeNotice.Of(user) : default, cancellationToken);
 }

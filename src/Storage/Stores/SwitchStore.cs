@@ -18,7 +18,7 @@ internal sealed class SwitchStore(ISqlEngine engine)
         TenantId tenant, AccountRecord? user, Func<PartySwitches, PartySwitches> change,
         CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(tenant), new ChangeNotice(user?.DomainName ?? ChangeTopic.Of(tenant)),
+            DirectoryScope.Of(tenant), user is null ? ChangeNotice.Of(tenant) : ChangeNotice.Of(user),
             async session =>
             {
                 if (await ReadAsync(session, tenant, user).ConfigureAwait(false) is not { } old)

@@ -108,4 +108,18 @@ internal sealed record SyncStep(SyncAction Action, HostedAddress Address)
 
     /// <summary>For Rename, the targets of aliases and forwarding that have the old address.</summary>
     public ImmutableArray<StoredTarget> References { get; init; } = [];
+
+    public ChangeNotice ToNotice()
+    {
+        var groups = ChangeNotice.OfGroups(Address.Domain.Tenant, Address.Domain.Name);
+        var own = ChangeNotice.OfAddress(Address.ToString());
+        return Action switch
+        {
+            SyncAction.SetGroup or SyncAction.RemoveGroup => groups,
+            SyncAction.SetLogin => own.And(groups),
+            SyncAction.Rename =>
+                own.And(ChangeNotice.OfMember(Address.Domain.Tenant, User!.Address.Name, User.Address.Domain.Name)),
+            _ => own.And(User is null ? default : ChangeNotice.OfAddress(User.Address.ToString())),
+        };
+    }
 }

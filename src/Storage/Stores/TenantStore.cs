@@ -93,7 +93,7 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
                 if (terms != found.Terms)
                 {
                     await SetAsync(session, name, terms).ConfigureAwait(false);
-                    DirectorySession.Announce(session, ChangeNotice.Of(found.Id, limits: true));
+                    DirectorySession.Announce(session, ChangeNotice.Of(found.Id, Topics.Directory | Topics.Limits));
                 }
 
                 return DirectoryChange.Done;
@@ -159,8 +159,8 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
         }
 
         _ = await session.RunAsync(TenantSql.Remove, tenant.Value).ConfigureAwait(false);
-        DirectorySession.Announce(session, ChangeNotice.Of(tenant, limits: true));
-        DirectorySession.Announce(session, SieveNotice.Of(SieveOwner.Of(tenant)));
+        DirectorySession.Announce(session, ChangeNotice.Of(tenant, Topics.Directory | Topics.Limits));
+        DirectorySession.Announce(session, ChangeNotice.OfScripts(SieveOwner.Of(tenant)));
     }
 
     private static async ValueTask<TenantState?> FindAsync(ISqlSession session, string name) =>

@@ -138,7 +138,7 @@ internal sealed class TerminationStore(ISqlEngine engine, RemovedKeeping keeping
                 _ = audit.Add("domain.remove", tenant, domain.Name);
             }
 
-            return new(domain.Name, Limits: true);
+            return ChangeNotice.OfDomain(domain.Name, Topics.Directory | Topics.Limits);
         }
 
         if (!await RunFirstAsync(session, s_batchesOfTenant, tenant.Value).ConfigureAwait(false))

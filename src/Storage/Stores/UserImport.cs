@@ -43,6 +43,15 @@ internal static class UserImport
             .DistinctBy(static one => one.Domain).OrderBy(static one => one.Line).Select(static one => one.Domain),
     ];
 
+    public static ChangeNotice NoticeOf(DirectoryImport import)
+    {
+        var hasLimits = import.Users.Any(static user => user.StorageOctets is not null || user.Plan is not null);
+        var topics = hasLimits ? Topics.Directory | Topics.Limits : Topics.Directory;
+        var addresses = import.Users.Select(static user => $"{user.LocalPart}@{user.Domain}")
+            .Concat(import.Aliases.Select(static alias => $"{alias.LocalPart}@{alias.Domain}"));
+        return ChangeNotice.OfEach(addresses, address => ChangeNotice.OfAddress(address, topics));
+    }
+
     /// <summary>An import that names no tenant may add one with the name of its first domain.</summary>
     public static DirectoryScope ScopeOf(DirectoryImport import)
     {
@@ -266,9 +275,6 @@ internal static class UserImport
             {
                 return new(user.Line, $"there is no plan {user.Plan}");
             }
-
-            // Nodes cache whether any user has sending limits.
-            DirectorySession.Announce(session, SendingStore.Notice);
         }
 
         return null;

@@ -27,7 +27,7 @@ internal sealed class UserStore(ISqlEngine engine)
         CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(passwords.Select(static one => one.User)),
-            ChangeNotice.Of(passwords.Select(static one => one.User.DomainName)),
+            ChangeNotice.OfEach(passwords, static one => ChangeNotice.Of(one.User, Topics.Private)),
             async session =>
             {
                 var credentials = await CredentialWriter.OpenAsync(session).ConfigureAwait(false);
@@ -45,7 +45,7 @@ internal sealed class UserStore(ISqlEngine engine)
 
     public Task<DirectoryChange> SetNameAsync(AccountRecord user, string? name, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
+            DirectoryScope.Of(user), ChangeNotice.Of(user),
             session => SetNameAsync(session, user.Tenant, user.Id, name), cancellationToken);
 
     public static ValueTask<DirectoryChange> SetNameAsync(
@@ -56,7 +56,7 @@ internal sealed class UserStore(ISqlEngine engine)
     /// <summary>Ends the user's console sessions too, so that a new password needs the present one.</summary>
     public Task<DirectoryChange> RequireChangeAsync(AccountRecord user, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(user), new ChangeNotice(user.DomainName),
+            DirectoryScope.Of(user), ChangeNotice.Of(user),
             async session =>
             {
                 _ = await session.RunAsync("DELETE FROM web_session WHERE login = $1", user.Id.Value)

@@ -35,7 +35,7 @@ internal sealed class WayInStore(ISqlEngine engine, TimeProvider time)
 
     /// <summary>One commit ends them all, with the sessions that have used them.</summary>
     public Task EndAsync(Invitee person, CancellationToken cancel) => engine.ChangeAsync(
-        DirectoryScope.OfLogin(person.LoginId), new ChangeNotice(person.User?.DomainName),
+        DirectoryScope.OfLogin(person.LoginId), ChangeNotice.Of(person.User),
         async session =>
         {
             long[] logins = [person.LoginId];
@@ -51,7 +51,7 @@ internal sealed class WayInStore(ISqlEngine engine, TimeProvider time)
                 _ = await session.RunAsync(
                     "UPDATE account SET void_before = $2, credential_version = credential_version + 1 WHERE id = $1",
                     user.Id.Value, time.GetUtcNow().ToUnixTimeMilliseconds()).ConfigureAwait(false);
-                DirectorySession.Announce(session, SieveNotice.Of(SieveOwner.Of(user.Id.Mailbox)));
+                DirectorySession.Announce(session, ChangeNotice.OfScripts(SieveOwner.Of(user.Id.Mailbox)));
             }
 
             return DirectoryChange.Done;

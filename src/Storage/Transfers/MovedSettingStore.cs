@@ -36,8 +36,7 @@ internal sealed class MovedSettingStore(ISqlEngine engine, SecretProtector secre
         TenantId tenant, string? domain, SettingsOwner owner, IReadOnlyList<MovedSetting> changes, WriteOptions options,
         Action<List<SettingNote>> committing, CancellationToken cancellationToken)
     {
-        var scripts = SieveNotice.Of(new(domain is null ? SieveLevel.Tenant : SieveLevel.User, owner.Id)).Name!;
-        var notice = ChangeNotice.Of([domain ?? scripts, scripts, ChangeTopic.Of(tenant), ChangeTopic.Settings], true);
+        var notice = owner.ToNotice().And(ChangeNotice.OfGroups(tenant, domain ?? ""));
         return engine.ChangeAsync(DirectoryScope.Of(tenant), RunAsync, _ => notice, cancellationToken);
 
         async ValueTask<List<SettingNote>> RunAsync(ISqlSession session)

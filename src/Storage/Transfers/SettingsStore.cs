@@ -42,8 +42,9 @@ internal sealed class SettingsStore(ISqlEngine engine, SecretProtector secrets, 
         ImportTarget target, IReadOnlyList<SettingsEntry> entries, WriteOptions options,
         Action<List<SettingNote>> committing, CancellationToken cancellationToken)
     {
-        var notice = ChangeNotice.Of(
-            entries.Select(entry => entry.Domain ?? ChangeTopic.Of(target.Id)).Append(ChangeTopic.Settings), true);
+        var notice = ChangeNotice.OfEach(entries, entry => entry.Domain is { } domain
+            ? ChangeNotice.OfDomain(domain, SettingsOwner.AllTopics)
+            : ChangeNotice.Of(target.Id, SettingsOwner.AllTopics));
         return options.IsDryRun ? engine.ReadAsync(RunAsync, cancellationToken).AsTask() : engine.ChangeAsync(
             DirectoryScope.Of(target.Id), RunAsync,
             notes => notes.Exists(static note => note.Problem is null) ? notice : default,

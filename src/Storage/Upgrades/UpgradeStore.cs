@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
 
@@ -48,7 +49,7 @@ internal sealed class UpgradeStore(ISqlEngine engine, bool isSqlite)
     public Task<UpgradeState> FinishAsync(TimeSpan runningMin, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Host, session => FinishAsync(session, runningMin),
-            static state => state.IsFinished ? ChangeNotice.Settings : default, cancellationToken);
+            static state => state.IsFinished ? ChangeNotice.OfHost(Topics.Jobs) : default, cancellationToken);
 
     private async ValueTask<UpgradeState> ReadAsync(ISqlSession session)
     {

@@ -141,8 +141,8 @@ public sealed class JobRunnerTests
             new("settings", JobScope.Node, Hour, Record("settings")) { Trigger = JobTrigger.Settings });
 
         Assert.Equal(["shard"], After(runner.OnShardsMoved));
-        Assert.Equal(["any"], After(() => runner.OnDirectoryChanged("example.test")));
-        Assert.Equal(["any", "settings"], After(() => runner.OnDirectoryChanged("")));
+        Assert.Equal(["any"], After(() => runner.OnNoticed([OldNotices.Parse("example.test")])));
+        Assert.Equal(["any", "settings"], After(() => runner.OnNoticed([Notice.Everything])));
 
         string[] After(Action change)
         {

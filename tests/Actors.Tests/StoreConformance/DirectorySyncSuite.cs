@@ -152,7 +152,7 @@ public abstract class DirectorySyncSuite(IStoreEngine engine) : StoreSuite(engin
         await WriteAsync(claim, Add("ann"), Add("bob"));
         await Store.Directory.AddAliasAsync("info", "example.test", ["ann+shop@example.test"], Token);
         var alice = (await FindAsync("alice"))!.Id;
-        using var sending = new SendingStore(Sql);
+        var sending = new SendingStore(Sql);
         await sending.AddGrantAsync(alice, new("ann@example.test", false), Token);
         await sending.AddGrantAsync(alice, new("bob@example.test", false), Token);
         await new SieveScriptStore(Sql, Time).PutAsync(
@@ -182,7 +182,7 @@ public abstract class DirectorySyncSuite(IStoreEngine engine) : StoreSuite(engin
         var claim = await StartAsync();
         await WriteAsync(claim, [.. Enumerable.Range(10, 30).Select(n => Add($"old{n}")), Add("old12+own")]);
         var (alice, last) = ((await FindAsync("alice"))!.Id, (await FindAsync("old39"))!.Id);
-        using var sending = new SendingStore(Sql);
+        var sending = new SendingStore(Sql);
         await sending.AddGrantAsync(last, new("old10@example.test", false), Token);
         await sending.AddGrantAsync(alice, new("old11+shop@example.test", false), Token);
         await sending.AddGrantAsync(alice, new("old12+own@example.test", false), Token);

@@ -66,7 +66,7 @@ public sealed class PostgresConnectionTests : IDisposable
         Assert.Equal(2, lost.Length);
         var alice = await store.AddUserAsync();
         var listening = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        store.Engine.LimitsChanged += () => listening.TrySetResult();
+        store.Quotas.Changed += () => listening.TrySetResult();
         _proxy.RefusesConnections = true;
 
         await _engine.ExecuteAsync(

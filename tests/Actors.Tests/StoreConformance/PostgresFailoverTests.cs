@@ -169,7 +169,7 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
     {
         await OpenAsync(Patient, ";Connection Lifetime=2");
         var flushes = 0;
-        _store.Engine.LimitsChanged += () => flushes++;
+        _store.Quotas.Changed += () => flushes++;
         await UntilCountAsync(Sessions + " AND application_name LIKE '%/listen'", 1);
         var first = await _primary.ExecuteAsync($"SELECT string_agg(pid::text, ',') {Sessions}");
         var probe = _store.Sweeper.Jobs.Single(job => job.Name == "database-probe");

@@ -108,7 +108,7 @@ public sealed class PostgresTenantLockTests() : StoreSuite(new PostgresEngine())
             .RenameUserAsync(alice, "alicia", await DomainAsync("example.test"), keepsAlias: false, Token);
 
         Assert.Equal(
-            [ChangeTopic.Of(alice.Tenant), ChangeTopic.Settings, "lists.test", "example.test"],
+            [$"#tenant:{alice.Tenant.Value}", "#settings", "lists.test", "example.test"],
             await notices.Reader.ReadAllAsync(Token).Take(4).ToListAsync(Token));
         while (ofOldNode.Count < 4)
         {

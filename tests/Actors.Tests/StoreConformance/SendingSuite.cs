@@ -23,7 +23,7 @@ public abstract class SendingSuite(IStoreEngine engine) : StoreSuite(engine)
     {
         var user = new AccountId((await Store.AddUserAsync("alice")).Value);
         var domain = (await Store.Directory.FindDomainAsync("example.test", Token))!;
-        using var settings = new SendingStore(Sql);
+        var settings = new SendingStore(Sql);
         var pools = new SourcePoolStore(Sql);
         var owner = new SendingOwner(SendingLevel.Domain, domain.Id.Value);
         Dictionary<string, string?> assignment = new() { [SendingSetting.Pool.Name] = "own" };

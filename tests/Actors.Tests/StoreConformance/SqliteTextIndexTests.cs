@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Sqlite;
@@ -102,13 +103,7 @@ public sealed class SqliteTextIndexTests() : TextIndexSuite(new SqliteEngine())
     /// <summary>Counts the reads, and refuses to write.</summary>
     private sealed class CountedReads(Database database) : ISqlEngine
     {
-        public event Action<string> DirectoryChanged
-        {
-            add => throw new NotSupportedException();
-            remove => throw new NotSupportedException();
-        }
-
-        public event Action LimitsChanged
+        public event Action<ImmutableArray<Notice>> Noticed
         {
             add => throw new NotSupportedException();
             remove => throw new NotSupportedException();

@@ -148,6 +148,13 @@ public sealed partial class RoleTableTests(RoleTableTests.Api api) : IClassFixtu
             _node.Settings["Web:Bindings:0:Endpoint"] = "127.0.0.1:0";
             _node.Settings["Web:Bindings:0:Tls"] = "None";
             await _node.InitializeAsync();
+            await ServeAsync(_node);
+        }
+
+        /// <summary>Serves the routes of this node, and stops it at the end.</summary>
+        internal async Task ServeAsync(RunningNode node)
+        {
+            _node = node;
             _pipeline = new ApplicationBuilder(_node.Node.Services).UseRouting().UseEndpoints(routes =>
             {
                 routes.MapAdmin();

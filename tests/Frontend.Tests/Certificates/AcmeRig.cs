@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
 using System.Net.Security;
 using System.Security.Authentication;
@@ -221,16 +222,10 @@ internal sealed class AcmeRig : IAsyncDisposable
     {
         private int _reads;
 
-        public event Action<string> DirectoryChanged
+        public event Action<ImmutableArray<Notice>> Noticed
         {
-            add => inner.DirectoryChanged += value;
-            remove => inner.DirectoryChanged -= value;
-        }
-
-        public event Action LimitsChanged
-        {
-            add => inner.LimitsChanged += value;
-            remove => inner.LimitsChanged -= value;
+            add => inner.Noticed += value;
+            remove => inner.Noticed -= value;
         }
 
         public int Reads => _reads;

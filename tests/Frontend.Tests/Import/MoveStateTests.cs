@@ -28,10 +28,9 @@ public sealed class MoveStateTests(TwoClusters clusters)
     private ManagedNode New => clusters.Postgres;
 
     [Fact]
-    public void Shares_and_the_index_of_held_mailboxes_have_the_states_of_the_rules()
+    public void Shares_have_the_states_of_the_rules()
     {
         Has($"v.state IN ({MailboxRuleSql.States(MailboxAction.Open, false)})", ShareSql.OwnerState);
-        Has("state IN (1, 2)", OwnerQuery.Moves.Any);
     }
 
     [Theory]

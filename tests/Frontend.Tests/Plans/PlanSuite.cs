@@ -114,7 +114,7 @@ public abstract class PlanSuite(SignOnNode node)
         {
             await node.OkAsync(line);
             var now = await policy.GetAsync(ann.Tenant);
-            var own = await policy.OfUserAsync(now, ann.Id);
+            var own = await policy.OfUserAsync(ann.Id);
             Assert.Equal(limit, now.Of(SendingSetting.UserPerDay, ann.Tenant, own).Number);
             Assert.Equal(1000, now.Of(SendingSetting.TenantPerDay, ann.Tenant, own).Number);
         }

@@ -117,17 +117,14 @@ public sealed partial class CountedNode : IAsyncLifetime
             + string.Join('\n', trips.Take(30).Select(trip => string.Concat(SubjectOf(trip).Take(200)))));
     }
 
-    /// <summary>Does not count the planner's settings, which depend on the connections that are free.</summary>
     public async Task AssertStatementsAsync(int budget, Func<Task> work)
     {
-        string[] statements =
-        [
-            .. (await RecordAsync(work)).SelectMany(trip => trip.Statements)
-                .Where(sql => !sql.Contains("plan_cache_mode", StringComparison.Ordinal)),
-        ];
+        var statements = await ListStatementsAsync(work);
         Assert.True(statements.Length <= budget, $"{statements.Length} statements:\n"
             + string.Join('\n', statements.Select(sql => string.Concat(sql.TakeLast(200)))));
     }
+
+    public async Task<int> CountStatementsAsync(Func<Task> work) => (await ListStatementsAsync(work)).Length;
 
     public async Task SendAsync(string message, params string[] recipients)
     {
@@ -168,6 +165,13 @@ public sealed partial class CountedNode : IAsyncLifetime
         await client.AskAsync("EHLO client.test", "250 ");
         return client;
     }
+
+    /// <summary>Leaves out the planner's settings, which depend on the connections that are free.</summary>
+    private async Task<string[]> ListStatementsAsync(Func<Task> work) =>
+    [
+        .. (await RecordAsync(work)).SelectMany(trip => trip.Statements)
+            .Where(sql => !sql.Contains("plan_cache_mode", StringComparison.Ordinal)),
+    ];
 
     private async Task<RoundTrip[]> RecordAsync(Func<Task> work)
     {

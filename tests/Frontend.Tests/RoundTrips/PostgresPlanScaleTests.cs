@@ -35,8 +35,8 @@ public sealed class PostgresPlanScaleTests(CountedNode node) : IClassFixture<Cou
         }
 
         var (warnings, names, limits) = (new List<string>(), 0, 0);
-        Engine.DirectoryChanged += _ => Interlocked.Increment(ref names);
-        Engine.LimitsChanged += () => Interlocked.Increment(ref limits);
+        node.Service<IDirectoryStore>().Noticed += _ => Interlocked.Increment(ref names);
+        node.Service<IQuotaStore>().Changed += () => Interlocked.Increment(ref limits);
 
         // A running change of one tenant holds the plan. The rows of all its tenants are locked too.
         await WhileAsync(

@@ -1,8 +1,10 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
 using Xunit;
 
@@ -42,6 +44,32 @@ public sealed class PostgresRoundTripTests(CountedNode node) : IClassFixture<Cou
         await client.AskAsync("MAIL FROM:<sender@elsewhere.test> SIZE=9000", "250");
         await client.AskAsync($"RCPT TO:<u0@{domain}>", "452 4.2.2");
         await client.AskAsync($"RCPT TO:<u1@{domain}>", "550 5.7.1");
+    }
+
+    [Fact]
+    public async Task A_new_password_costs_the_same_beside_2_and_200_sessions_of_its_domain()
+    {
+        Assert.Equal(await CountAsync(2), await CountAsync(200));
+
+        async Task<int> CountAsync(int users)
+        {
+            var domain = await node.AddDomainAsync(users);
+            List<LineClient> sessions = [];
+            for (var user = 0; user < users; user++)
+            {
+                sessions.Add(await node.ImapAsync($"u{user}@{domain}"));
+                await sessions[user].ImapAsync("NOOP");
+            }
+
+            var count = await node.CountStatementsAsync(async () =>
+            {
+                await Store.Directory.SetKeysAsync("u0", domain, ScramSha256.Derive("new", new byte[16], 4096), Token);
+                await sessions[0].ReadAsync("* BYE");
+                await Task.WhenAll(sessions.Skip(1).Select(session => session.ImapAsync("NOOP")));
+            });
+            sessions.ForEach(session => session.Dispose());
+            return count;
+        }
     }
 
     [Fact]
@@ -252,11 +280,12 @@ public sealed class PostgresRoundTripTests(CountedNode node) : IClassFixture<Cou
 
         async Task<MailboxId> LookUpAsync()
         {
-            using var cold = AccountServices.Directory(node.Running.Node.Services);
+            var directory = node.Service<AccountDirectory>();
             var writes = node.Service<MailboxRegion>().Dependencies.Outstanding;
-            var id = (await node.Service<AccountDirectory>().FindLoginAsync(user, Token))!.Id.Mailbox;
+            var id = (await directory.FindLoginAsync(user, Token))!.Id.Mailbox;
             await CountedNode.UntilAsync(() => new(!writes.Any(id)));
-            return (await cold.FindLoginAsync(user, NameUse.Login, Token))!.Id.Mailbox;
+            node.Service<ProfileCache>().Clear();
+            return (await directory.FindLoginAsync(user, NameUse.Login, Token))!.Id.Mailbox;
         }
     }
 

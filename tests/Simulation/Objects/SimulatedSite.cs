@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores;
@@ -18,9 +19,7 @@ internal sealed class SimulatedSite(
 
     private readonly Database _database = Copy(image);
 
-    public event Action<string> DirectoryChanged { add { } remove { } }
-
-    public event Action LimitsChanged { add { } remove { } }
+    public event Action<ImmutableArray<Notice>> Noticed { add { } remove { } }
 
     public static Database Copy(Database database)
     {

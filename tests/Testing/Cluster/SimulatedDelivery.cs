@@ -5,6 +5,7 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Scheduling;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Sharing;
@@ -34,9 +35,9 @@ internal static class SimulatedDelivery
             .AddSingleton(typeof(ILogger<>), typeof(Logger<>))
             .AddSingleton(bodies).AddSingleton<ISpoolStore>(spool).AddSingleton<IOutboundStore>(spool)
             .AddSingleton<IQuotaStore>(settings).AddSingleton<ISieveDeliveryStore>(settings)
-            .AddSingleton<ISieveContent>(settings).AddSingleton<IArchiveStore>(settings)
+            .AddSingleton<ISieveContent>(settings).AddSingleton(new MailProfiles(settings.Cache, settings))
             .AddSingleton<IAutoReplyStore>(settings).AddSingleton<ISendingStore>(settings)
-            .AddSingleton<IDirectoryStore>(settings.Directory).AddSingleton(new HeldMailboxes(settings.HeldMailboxes))
+            .AddSingleton<IDirectoryStore>(settings.Directory)
             .AddSingleton(new DeliveryOptions()).AddSingleton(new SpoolOptions()).AddSingleton(new OutboundOptions())
             .AddSingleton(new QuotaPolicy()).AddSingleton(new AccountOptions { ForwardsElsewhere = true })
             .AddSingleton(new MailTraceOptions { KeepFor = TimeSpan.Zero })

@@ -2,10 +2,12 @@ using System.Collections.Immutable;
 using System.Text;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sieve;
 
@@ -16,13 +18,9 @@ namespace MailCluster.Testing.Cluster;
 /// get no delivery fields.
 /// </summary>
 internal sealed class SimulatedSettings(TimeProvider time)
-    : IQuotaStore, ISieveDeliveryStore, IArchiveStore, IAutoReplyStore, ISendingStore, ISieveContent
+    : IQuotaStore, ISieveDeliveryStore, IProfileStore, IAutoReplyStore, ISendingStore, ISieveContent
 {
     event Action? IQuotaStore.Changed { add { } remove { } }
-
-    event Action<SieveOwner?> ISieveDeliveryStore.Changed { add { } remove { } }
-
-    event Action<string> ISendingStore.Changed { add { } remove { } }
 
     /// <summary>Runs before each read, and may be slow or fail.</summary>
     public Func<Task> Query { get; init; } = static () => Task.CompletedTask;
@@ -38,22 +36,27 @@ internal sealed class SimulatedSettings(TimeProvider time)
     /// <summary>Returns the mailbox that takes no deliveries now.</summary>
     public Func<MailboxId?> Held { get; init; } = static () => null;
 
-    public OwnerCache HeldMailboxes => field ??= NewCache(() => Held()?.Value);
+    public ProfileCache Cache { get; } = new(ProfileCache.DefaultBytes, TimeSpan.FromMinutes(1), time);
 
-    public OwnerCache Tenants => field ??= NewCache(() => Archive?.Tenant.Value);
+    public async ValueTask<AccountProfile?> FindProfileAsync(MailboxId mailbox, CancellationToken cancellationToken)
+    {
+        if (await FindAsync(new LimitTarget.Mailbox(mailbox), cancellationToken) is not { } levels)
+        {
+            return null;
+        }
 
-    public ValueTask<ArchiveTarget?> FindAsync(TenantId tenant) => new(Archive);
+        var move = Held() == mailbox ? MoveState.Held : MoveState.None;
+        return new(levels.Name, new(new(1), levels with { Move = move })) { HasScript = Scripts.ContainsKey(mailbox) };
+    }
+
+    public ValueTask<TenantProfile> ReadProfileAsync(TenantId tenant, CancellationToken cancellationToken) =>
+        ReadAsync(() => new TenantProfile { Archive = Archive?.Tenant == tenant ? Archive : null });
 
     public ValueTask<LimitLevels?> FindAsync(LimitTarget target, CancellationToken cancellationToken) => ReadAsync(() =>
         target is LimitTarget.Mailbox { Id: var mailbox } && Addresses.TryGetValue(mailbox, out var address)
             ? new LimitLevels(
                 address, MailboxLimits.Inherited, MailboxLimits.Inherited, MailboxLimits.Inherited, mailbox)
             : null);
-
-    public ValueTask<bool> IsUsedAsync(bool byUsers) => ReadAsync(() => byUsers && Scripts.Count > 0);
-
-    public ValueTask<ImmutableArray<long>> FilterOwnersAsync(bool areUsers, long[] ids) =>
-        ReadAsync(() => ids.Where(id => areUsers && Scripts.ContainsKey(new(id))).ToImmutableArray());
 
     public ValueTask<StoredScript?> FindAsync(SieveOwner owner, string? name) =>
         ReadAsync<StoredScript?>(() => new("main", true, Encoding.UTF8.GetBytes(Scripts[new(owner.Id)]), default));
@@ -67,14 +70,8 @@ internal sealed class SimulatedSettings(TimeProvider time)
 
     public ValueTask<SendingRules> ReadRulesAsync(CancellationToken cancellationToken) => new(new SendingRules());
 
-    public ValueTask<SendingRules> WithTenantAsync(
-        SendingRules rules, TenantId tenant, CancellationToken cancellationToken) => new(rules);
-
     public ValueTask<ImmutableArray<SendAsGrant>> ListGrantsAsync(
         AccountId user, CancellationToken cancellationToken) => new(ImmutableArray<SendAsGrant>.Empty);
-
-    public ValueTask<Dictionary<string, string>> ReadUserAsync(AccountId user, CancellationToken cancellationToken) =>
-        throw new NotSupportedException();
 
     public ValueTask<SieveBody> ReadBodyAsync(FilteredMessage message) =>
         throw new NotSupportedException();
@@ -110,10 +107,6 @@ internal sealed class SimulatedSettings(TimeProvider time)
     public ValueTask<ExpiredMessages> ListExpiredAsync(
         MailboxId mailbox, DateTimeOffset before, int limit, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
-
-    private OwnerCache NewCache(Func<long?> owner) => new(
-        () => ReadAsync(() => owner() is not null),
-        ids => ReadAsync(() => ids.Where(id => id == owner()).ToImmutableArray()), TimeSpan.FromMinutes(5), time);
 
     private async ValueTask<T> ReadAsync<T>(Func<T> read)
     {

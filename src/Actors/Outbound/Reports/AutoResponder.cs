@@ -1,6 +1,7 @@
 using Akka.Actor;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -10,48 +11,58 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Outbound.Reports;
 
-/// <summary>Sends out-of-office replies. It caches which mailboxes have one.</summary>
+/// <summary>Sends out-of-office replies.</summary>
 public sealed class AutoResponder
 {
-    private static readonly TimeSpan CacheLifetime = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan OwnLifetime = TimeSpan.FromMinutes(1);
 
     private readonly IActorRef _actor;
-    private readonly OwnerCache _owners;
+    private readonly MailProfiles _profiles;
+    private readonly bool _hasOwnCache;
+    private readonly TimeProvider _time;
     private readonly ILogger _log;
 
     public AutoResponder(
         ActorSystem system, IAutoReplyStore store, SenderReports reports, Spool spool, ILoggerFactory log)
+        : this(system, store, OwnProfiles(store, NodeSetup.Of(system).Time), reports, spool, log) =>
+        _hasOwnCache = true;
+
+    internal AutoResponder(
+        ActorSystem system, IAutoReplyStore store, MailProfiles profiles, SenderReports reports, Spool spool,
+        ILoggerFactory log)
     {
-        var time = NodeSetup.Of(system).Time;
+        _profiles = profiles;
+        _time = NodeSetup.Of(system).Time;
         _log = log.CreateLogger("MailCluster.Outbound");
-        _owners = new(
-            async () => !(await store.ListMailboxesAsync(DateTimeOffset.MinValue, 1, CancellationToken.None)).IsEmpty,
-            mailboxes => store.FilterMailboxesAsync(mailboxes, time.GetUtcNow()), CacheLifetime, time);
-        var dependencies = new AutoReplyDependencies(store, reports, spool, time, _log);
+        var dependencies = new AutoReplyDependencies(store, reports, spool, _time, _log);
         _actor = system.ActorOf(Props.Create<AutoReplyActor>(dependencies), "auto-replies");
     }
 
-    internal OwnerCache Owners => _owners;
-
     /// <summary>
-    /// Clears the cache after a user has changed a reply on this node. Other nodes see the change within a minute.
+    /// Makes a changed reply apply at once instead of within a minute. The responder of a node needs no such call.
     /// </summary>
-    public void Changed() => _owners.Clear();
+    public void Changed()
+    {
+        if (_hasOwnCache)
+        {
+            _profiles.Cache.Clear();
+        }
+    }
 
     /// <summary>Queues the out-of-office replies for an accepted message.</summary>
     internal async ValueTask AcceptedAsync(AcceptedMessage message)
     {
         // Junk gets no reply, because its sender is usually forged.
-        if (!_owners.MayBeUsed || message.Envelope.From.IsNull || message.Traits.HasFlag(MessageTraits.Junk)
-            || !message.Origin.MayBeAnswered)
+        if (message.Envelope.From.IsNull || message.Traits.HasFlag(MessageTraits.Junk) || !message.Origin.MayBeAnswered)
         {
             return;
         }
 
-        HashSet<long> owners;
+        var now = _time.GetUtcNow().ToUnixTimeMilliseconds();
+        HashSet<MailboxId> owners;
         try
         {
-            owners = await _owners.FilterAsync(message.Mailboxes().Select(static mailbox => mailbox.Value));
+            owners = await _profiles.FilterAsync(message.Mailboxes(), profile => profile?.ReplyEnds > now);
         }
         catch (StoreUnavailableException failure)
         {
@@ -63,7 +74,7 @@ public sealed class AutoResponder
         {
             foreach (var mailbox in recipient.Mailboxes)
             {
-                if (owners.Contains(mailbox.Value))
+                if (owners.Contains(mailbox))
                 {
                     // Copy the head, because the session reuses its buffer after the 250.
                     _actor.Tell(new AutoReplyActor.Arrived(
@@ -72,6 +83,29 @@ public sealed class AutoResponder
                 }
             }
         }
+    }
+
+    private static MailProfiles OwnProfiles(IAutoReplyStore store, TimeProvider time) =>
+        new(new(ProfileCache.DefaultBytes / 16, OwnLifetime, time), new RepliesOnly(store));
+
+    /// <summary>Gives the profiles outside a node, where nothing but the replies is known.</summary>
+    private sealed class RepliesOnly(IAutoReplyStore store) : IProfileStore
+    {
+        private static readonly AccountTerms NoTerms =
+            new(default, new("", MailboxLimits.Inherited, MailboxLimits.Inherited, MailboxLimits.Inherited, null));
+
+        public async ValueTask<AccountProfile?> FindProfileAsync(MailboxId mailbox, CancellationToken cancellationToken)
+        {
+            if (await store.FindAsync(mailbox, cancellationToken) is not { } reply)
+            {
+                return null;
+            }
+
+            return new("", NoTerms) { ReplyEnds = reply.Until?.ToUnixTimeMilliseconds() ?? long.MaxValue };
+        }
+
+        public ValueTask<TenantProfile> ReadProfileAsync(TenantId tenant, CancellationToken cancellationToken) =>
+            new(new TenantProfile());
     }
 }
 

@@ -52,7 +52,7 @@ internal sealed class DomainCheck(DoctorContext context, IDnsLookup dns, DoctorR
 
         try
         {
-            using var settings = new SendingStore(store);
+            var settings = new SendingStore(store);
             _sending = await settings.ReadRulesAsync(cancellationToken);
             await (only.Length == 0
                 ? CheckAllAsync(store, cancellationToken) : CheckNamedAsync(store, only, cancellationToken));
@@ -144,7 +144,7 @@ internal sealed class DomainCheck(DoctorContext context, IDnsLookup dns, DoctorR
         Volatile.Write(ref _failuresInRow, 0);
         var chosen = await new DomainSettingStore(store).FindAsync(domain, cancellationToken);
         var keys = chosen.ToPublish(await store.ListKeysAsync(domain, cancellationToken));
-        using var settings = new SendingStore(store);
+        var settings = new SendingStore(store);
         var hosts = _sending.Pools.Count > 0
             && await store.ReadAsync(session => session.FindDomainAsync(domain), cancellationToken) is { } hosted
                 ? _hosts.WithPoolsOf(

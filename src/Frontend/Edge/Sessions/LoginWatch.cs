@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Timers;
@@ -18,9 +20,6 @@ internal sealed class ConnectionLogin(SaslIdentity user, string protocol)
 
     /// <summary>The <see cref="LoginWatch"/> version of the last check. The first command is always checked.</summary>
     public long CheckedVersion { get; set; } = -1;
-
-    /// <summary>The slots of the user's domain and tenant in <see cref="ChangeVersions"/>.</summary>
-    public (int Domain, int Tenant)? Slots { get; set; }
 
     /// <summary>Each check renews it, so that it follows a rehash of the same password.</summary>
     public PasswordStamp? Password { get; set; } = user.Password;
@@ -45,14 +44,14 @@ internal sealed class ConnectionLogin(SaslIdentity user, string protocol)
 
 /// <summary>
 /// Ends the sessions of users who are suspended or removed, and those whose password was changed or revoked. After a
-/// change in its domain or tenant, on any node, a session checks its user before it takes more input, and a
+/// change of its user, domain or tenant, on any node, a session checks its user before it takes more input, and a
 /// background pass finds the sessions that are silent. A session in another user's mailbox does not wait for the
 /// notice of a change, but reads its rights before every command (invariant I11).
 /// </summary>
 internal sealed class LoginWatch : IDisposable
 {
-    /// <summary>With more changed domains than this, the pass checks all sessions.</summary>
-    private const int DomainsMax = 1000;
+    /// <summary>With more waiting notices than this, the pass checks all sessions.</summary>
+    private const int NoticesMax = 10_000;
 
     /// <summary>A pass is followed by a pause this many times as long, to limit the load on the store.</summary>
     private const int PauseFactor = 4;
@@ -60,56 +59,55 @@ internal sealed class LoginWatch : IDisposable
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
     private readonly AccountDirectory _directory;
-    private readonly IDirectoryStore _store;
+    private readonly ProfileCache _cache;
     private readonly LoginCheck _check;
     private readonly IdleClock _connections;
     private readonly ILogger _log;
     private readonly Lock _gate = new();
-    private readonly ChangeVersions _versions = new();
+    private readonly ChangeLog _versions = new();
 
-    /// <summary>The folded names of changed domains, and topics; the empty name stands for all.</summary>
-    private HashSet<string> _changed = [];
+    private HashSet<Notice> _changed = [];
     private bool _isRunning;
     private bool _isDisposed;
 
-    /// <param name="directory">Subscribed to the store first, so its cache is cleared before our handler runs.</param>
     public LoginWatch(
-        AccountDirectory directory, IDirectoryStore store, Delegations delegations, IdleClock connections,
-        ILogger<LoginWatch> log)
+        AccountDirectory directory, IDirectoryStore store, ProfileCache cache, Delegations delegations,
+        IdleClock connections, ILogger<LoginWatch> log)
     {
-        (_directory, _store, _connections, _log) = (directory, store, connections, log);
+        _directory = directory;
+        _cache = cache;
+        _connections = connections;
+        _log = log;
         _check = new(directory, store, delegations);
-        store.Noticed += OnChanged;
+        cache.Noticed += OnNoticed;
     }
 
     /// <summary>Called by a session before it takes input. Costs one comparison while nothing changes.</summary>
     /// <param name="isCommand">False for the data of a message or literal, and if there is no input.</param>
     public bool IsCheckDue(ConnectionLogin? login, bool isCommand) => login is not null
-        && ((login.CheckedVersion != _versions.Current && MayHaveChanged(login))
+        && ((login.CheckedVersion != _versions.Version && MayHaveChanged(login))
             || (isCommand && login is { IsDelegated: true, IsAccessFresh: false }));
 
     /// <returns>Why the session must end, or null. After an outage of the store, the pass checks again.</returns>
     public async ValueTask<ConnectionEndReason?> CheckAsync(ConnectionLogin login)
     {
-        (login.CheckedVersion, login.IsAccessFresh) = (_versions.Current, true);
+        (login.CheckedVersion, login.IsAccessFresh) = (_versions.Version, true);
         try
         {
             return await FindEndReasonAsync(login).ConfigureAwait(false);
         }
         catch (StoreUnavailableException)
         {
-            Schedule(DomainOf(login.User.Address));
+            Schedule([new(NoticeKind.Account, login.User.Account.Value, "", Topics.Private)]);
             return login.IsDelegated ? ConnectionEndReason.AccessUnchecked : null;
         }
     }
 
     public void Dispose()
     {
-        _store.Noticed -= OnChanged;
+        _cache.Noticed -= OnNoticed;
         Volatile.Write(ref _isDisposed, true);
     }
-
-    private static string DomainOf(string address) => DomainName.Fold(address[(address.LastIndexOf('@') + 1)..]);
 
     private async ValueTask<ConnectionEndReason?> FindEndReasonAsync(ConnectionLogin login)
     {
@@ -132,33 +130,35 @@ internal sealed class LoginWatch : IDisposable
             return true;
         }
 
-        var (domain, tenant) = login.Slots ??= (
-            ChangeVersions.SlotOf(DomainOf(login.User.Address)),
-            ChangeVersions.SlotOf(ChangeTopic.Of(login.User.Tenant)));
-        return _versions.HasChanged(domain, login.CheckedVersion) || _versions.HasChanged(tenant, login.CheckedVersion);
+        var version = _versions.Version;
+        var user = login.User;
+        if (_versions.HasChanged(Dependency.OfLogin(user.Account, user.Tenant, user.Address), login.CheckedVersion))
+        {
+            return true;
+        }
+
+        login.CheckedVersion = version;
+        return false;
     }
 
-    private void OnChanged(string name)
+    private void OnNoticed(ImmutableArray<Notice> notices)
     {
-        if (ChangeTopic.ConcernsUsers(name))
+        Notice[] relevant = [.. notices.Where(static notice => notice.ConcernsLogins || notice.ConcernsRights)];
+        if (relevant.Length > 0)
         {
-            var folded = ChangeTopic.IsTopic(name) ? name : DomainName.Fold(name);
-            _versions.Add(folded);
-            Schedule(folded);
+            Array.ForEach(relevant, _versions.Add);
+            Schedule(relevant);
         }
     }
 
-    private void Schedule(string domain)
+    private void Schedule(IEnumerable<Notice> notices)
     {
         lock (_gate)
         {
-            if (domain.Length == 0 || _changed.Count >= DomainsMax)
+            _changed.UnionWith(notices);
+            if (_changed.Count > NoticesMax)
             {
-                _changed.Add("");
-            }
-            else
-            {
-                _changed.UnionWith([domain, DomainName.OtherForm(domain) ?? domain]);
+                _changed = [Notice.Everything];
             }
 
             if (!_isRunning)
@@ -170,7 +170,7 @@ internal sealed class LoginWatch : IDisposable
     }
 
     /// <returns>Null if there is nothing to do; the caller must then stop.</returns>
-    private HashSet<string>? TakeChanged()
+    private HashSet<Notice>? TakeChanged()
     {
         lock (_gate)
         {
@@ -183,12 +183,12 @@ internal sealed class LoginWatch : IDisposable
     private async Task RunAsync()
     {
         var time = _connections.Time;
-        while (TakeChanged() is { } domains)
+        while (TakeChanged() is { } notices)
         {
             var (started, pause) = (time.GetTimestamp(), RetryAfter);
             try
             {
-                await EndSessionsAsync(domains).ConfigureAwait(false);
+                await EndSessionsAsync(new(notices, _directory)).ConfigureAwait(false);
                 pause = time.GetElapsedTime(started) * PauseFactor;
             }
             catch (Exception failure)
@@ -198,21 +198,15 @@ internal sealed class LoginWatch : IDisposable
                     EdgeLog.LoginCheckFailed(_log, failure);
                 }
 
-                foreach (var domain in domains)
-                {
-                    Schedule(domain);
-                }
+                Schedule(notices);
             }
 
             await Task.Delay(pause, time).ConfigureAwait(false);
         }
     }
 
-    private async Task EndSessionsAsync(HashSet<string> domains)
+    private async Task EndSessionsAsync(ConcernedUsers concerned)
     {
-        var isAll = domains.Contains("");
-        var named = domains.Select(ChangeTopic.TenantOf).ToHashSet();
-        HashSet<TenantId?>? tenants = null;
         foreach (var connection in _connections.Connections())
         {
             if (connection.Login is not { User: var user } login)
@@ -221,13 +215,10 @@ internal sealed class LoginWatch : IDisposable
             }
 
             var hasAccess = login.StillHasAccess;
-            var isConcerned = isAll || named.Contains(user.Tenant) || domains.Contains(DomainOf(user.Address))
-                || (user.Delegation is { } other && domains.Contains(DomainOf(other.Address)));
+            var isConcerned = concerned.MayLoseLogin(user);
             if (!isConcerned && (login.IsDelegated || hasAccess is not null))
             {
-                // A domain that no longer exists may have belonged to any tenant.
-                tenants ??= await FindTenantsAsync(domains).ConfigureAwait(false);
-                isConcerned = tenants.Contains(user.Tenant) || tenants.Contains(null);
+                isConcerned = await concerned.MayLoseRightsAsync(user).ConfigureAwait(false);
             }
 
             if (isConcerned && await FindEndReasonAsync(login).ConfigureAwait(false) is { } reason)
@@ -239,16 +230,5 @@ internal sealed class LoginWatch : IDisposable
                 connection.RequestEnd(ConnectionEndReason.AccessWithdrawn);
             }
         }
-    }
-
-    private async ValueTask<HashSet<TenantId?>> FindTenantsAsync(HashSet<string> domains)
-    {
-        HashSet<TenantId?> tenants = [];
-        foreach (var domain in domains.Where(static name => !ChangeTopic.IsTopic(name)))
-        {
-            tenants.Add(await _directory.FindTenantAsync(domain, CancellationToken.None).ConfigureAwait(false));
-        }
-
-        return tenants;
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using MailCluster.Actors.Storage;
 using MailCluster.Actors.Webhooks;
 using MailCluster.Storage.Stores.Webhooks;
 
@@ -101,7 +102,7 @@ internal sealed class CertificateClaims(ISqlEngine engine)
             ? engine.WriteBookkeepingAsync(session => FinishAsync(session, row, step, now), cancellationToken)
             : engine.ChangeAsync(
                 DirectoryScope.Host with { Domains = [row.Id.Domain] }, session => FinishAsync(session, row, step, now),
-                isSaved => isSaved ? new ChangeNotice(row.Id.Subject) : default, cancellationToken);
+                isSaved => isSaved ? ChangeNotice.OfDomain(row.Id.Subject, Topics.Private) : default, cancellationToken);
 
     private static async ValueTask<bool> FinishAsync(
         ISqlSession session, CertificateRow row, CertificateStep step, DateTimeOffset now)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
 namespace MailCluster.Storage.Stores.Certificates;
@@ -99,5 +100,5 @@ internal sealed class CertificateStore(ISqlEngine engine)
                     .ConfigureAwait(false);
                 return await session.RunAsync(sql, id.Domain, id.Subject, at).ConfigureAwait(false) > 0;
             },
-            isChanged => isChanged ? new ChangeNotice(id.Subject) : default, cancellationToken);
+            isChanged => isChanged ? ChangeNotice.OfDomain(id.Subject, Topics.Private) : default, cancellationToken);
 }

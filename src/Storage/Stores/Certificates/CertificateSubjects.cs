@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Storage.Stores.Certificates;
@@ -74,7 +75,7 @@ internal sealed class CertificateSubjects(ISqlEngine engine)
                 _ = await session.RunAsync("DELETE FROM acme_challenge WHERE expires <= $1", at).ConfigureAwait(false);
                 return unused.FirstOrDefault();
             },
-            static changed => new(changed), cancellationToken);
+            static name => name is null ? default : ChangeNotice.OfDomain(name, Topics.Private), cancellationToken);
 
     /// <summary>Returns the names of the host that any node uses.</summary>
     public ValueTask<ImmutableArray<string>> ListHostsAsync(CancellationToken cancellationToken) => engine.ReadAsync(
@@ -99,7 +100,7 @@ internal sealed class CertificateSubjects(ISqlEngine engine)
         }
 
         _ = await session.RunAsync("DELETE FROM changed_domain WHERE id = ANY ($1)", ids).ConfigureAwait(false);
-        DirectorySession.Announce(session, keyless > 0 || dropped ? ChangeNotice.Settings : default);
+        DirectorySession.Announce(session, keyless > 0 || dropped ? ChangeNotice.OfHost(Topics.Jobs) : default);
         return ids.Length > 0;
     }
 

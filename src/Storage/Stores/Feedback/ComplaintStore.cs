@@ -18,7 +18,7 @@ internal sealed record CountedComplaint(
     BodyId Message, string MessageId, string Signer, string? Recipient, long Complainant, int Recipients);
 
 /// <summary>Stores complaints, and whose mail is held because of them. All nodes are notified of a hold.</summary>
-internal sealed class ComplaintStore : IDisposable
+internal sealed class ComplaintStore(ISqlEngine engine)
 {
     private const string All = "(SELECT account, body, complainant, received FROM complaint "
         + "UNION ALL SELECT account, body, complainant, received FROM further_complaint) c";
@@ -43,24 +43,10 @@ internal sealed class ComplaintStore : IDisposable
         + "JOIN account a ON a.id = u.account JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant "
         + "LEFT JOIN complaint_hold h ON h.account = a.id WHERE $4 IN (0, t.id) ORDER BY a.id LIMIT $3";
 
-    private static readonly TimeSpan CacheLifetime = TimeSpan.FromMinutes(10);
-
-    private readonly ISqlEngine _engine;
-
-    public ComplaintStore(ISqlEngine engine, TimeProvider time)
-    {
-        _engine = engine;
-        Held = OwnerQuery.ComplaintHolds.NewCache(engine, CacheLifetime, time);
-        engine.LimitsChanged += Held.Clear;
-    }
-
-    /// <summary>The accounts whose mail is held.</summary>
-    public OwnerCache Held { get; }
-
     /// <summary>Returns the user who has sent a message, or null if that user has been removed.</summary>
     /// <param name="id">Null if the trace has only the address.</param>
     public ValueTask<AccountRecord?> FindSenderAsync(
-        AccountId? id, string address, DateTimeOffset sent, CancellationToken cancellationToken) => _engine.ReadAsync(
+        AccountId? id, string address, DateTimeOffset sent, CancellationToken cancellationToken) => engine.ReadAsync(
         session => id is { } known ? session.FindAccountAsync(known) : FormerHolders.FindAsync(session, address, sent),
         cancellationToken);
 
@@ -68,7 +54,7 @@ internal sealed class ComplaintStore : IDisposable
     /// <returns>False if the complaint is a repeat, or if all recipients have complained.</returns>
     public async Task<bool> AddAsync(
         AccountRecord user, CountedComplaint complaint, int? holdAfter, DateTimeOffset now,
-        CancellationToken cancellationToken) => (await _engine.ChangeAsync(
+        CancellationToken cancellationToken) => (await engine.ChangeAsync(
         DirectoryScope.Of(user),
         async session =>
         {
@@ -94,21 +80,23 @@ internal sealed class ComplaintStore : IDisposable
                 .ConfigureAwait(false);
             return (IsNew: true, Holds: holds);
         },
-        static result => new ChangeNotice(null, Limits: result.Holds), cancellationToken).ConfigureAwait(false)).IsNew;
+        result => result.Holds ? ChangeNotice.Of(user, Topics.Mail) : default,
+        cancellationToken).ConfigureAwait(false)).IsNew;
 
     /// <returns>False if the user's mail is not held.</returns>
     public async Task<bool> ReleaseAsync(AccountId user, DateTimeOffset now, CancellationToken cancellationToken) =>
-        await _engine.ChangeAsync(
+        await engine.ChangeAsync(
             DirectoryScope.OfLogin(user.Value),
             session => session.RunAsync(
                 "UPDATE complaint_hold SET is_held = 0, changed = $2 WHERE account = $1 AND is_held = 1", user.Value,
                 now.ToUnixTimeMilliseconds()),
-            static rows => new ChangeNotice(null, Limits: rows > 0), cancellationToken).ConfigureAwait(false) > 0;
+            rows => rows > 0 ? ChangeNotice.Of(user, Topics.Mail) : default,
+            cancellationToken).ConfigureAwait(false) > 0;
 
     /// <param name="tenant">Null for all tenants.</param>
     public ValueTask<ImmutableArray<ComplaintSum>> ListAsync(
         TenantId? tenant, long after, int limit, DateTimeOffset now, CancellationToken cancellationToken) =>
-        _engine.ReadAsync(
+        engine.ReadAsync(
             session => session.ListAsync(
                 Sums,
                 static row => new ComplaintSum(
@@ -118,12 +106,10 @@ internal sealed class ComplaintStore : IDisposable
 
     /// <inheritdoc cref="ReportStore.ExpireAsync"/>
     public async Task<bool> ExpireAsync(DateTimeOffset before, CancellationToken cancellationToken) =>
-        await _engine.WriteAsync(
+        await engine.WriteAsync(
             async session => await ExpireAsync(session, "complaint", before).ConfigureAwait(false)
                 + await ExpireAsync(session, "further_complaint", before).ConfigureAwait(false),
             cancellationToken).ConfigureAwait(false) > 0;
-
-    public void Dispose() => _engine.LimitsChanged -= Held.Clear;
 
     private static ValueTask<int> ExpireAsync(ISqlSession session, string table, DateTimeOffset before) =>
         session.RunAsync(

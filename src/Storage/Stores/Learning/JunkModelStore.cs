@@ -1,4 +1,5 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Learning;
 
@@ -9,7 +10,7 @@ namespace MailCluster.Storage.Stores.Learning;
 internal sealed record JunkModelState(long Seed, long Version, string Lessons);
 
 /// <summary>Stores the classifier's model, and the tenants that have opted out of it.</summary>
-internal sealed class JunkModelStore : IDisposable
+internal sealed class JunkModelStore(ISqlEngine engine)
 {
     private const string LessonsOfTenant =
         "SELECT l.id FROM junk_lesson l WHERE EXISTS "
@@ -18,28 +19,15 @@ internal sealed class JunkModelStore : IDisposable
     private const string DeleteVerdicts =
         "DELETE FROM sender_verdict WHERE mailbox IN (SELECT id FROM account WHERE tenant = $1)";
 
-    private static readonly TimeSpan CacheLifetime = TimeSpan.FromMinutes(10);
-
-    private readonly ISqlEngine _engine;
-
-    public JunkModelStore(ISqlEngine engine, TimeProvider time)
-    {
-        _engine = engine;
-        OptedOut = OwnerQuery.JunkOptOuts.NewCache(engine, CacheLifetime, time);
-        engine.LimitsChanged += OptedOut.Clear;
-    }
-
-    public OwnerCache OptedOut { get; }
-
     public async ValueTask<JunkModelState> ReadStateAsync(CancellationToken cancellationToken) =>
-        (await _engine.ReadAsync(
+        (await engine.ReadAsync(
             static session => session.ListAsync(
                 "SELECT seed, version, lessons FROM junk_model",
                 static row => new JunkModelState(row.Number(0), row.Number(1), row.Text(2))),
             cancellationToken).ConfigureAwait(false))[0];
 
     public async ValueTask<JunkModel?> ReadAsync(CancellationToken cancellationToken) =>
-        await _engine.ReadAsync(
+        await engine.ReadAsync(
             static session => session.ListAsync(
                 "SELECT weights, context FROM junk_model", static row => (row.Octets(0), row.Octets(1))),
             cancellationToken).ConfigureAwait(false) is [var (weights, context)]
@@ -48,7 +36,7 @@ internal sealed class JunkModelStore : IDisposable
     public Task SaveAsync(JunkModel? model, string lessons, CancellationToken cancellationToken)
     {
         var (weights, context) = (model?.Write() ?? [], model?.Context.Write() ?? []);
-        return _engine.WriteAsync(
+        return engine.WriteAsync(
             session => session.RunAsync(
                 "UPDATE junk_model SET version = version + 1, lessons = $1, weights = $2, context = $3", lessons,
                 weights, context),
@@ -58,7 +46,7 @@ internal sealed class JunkModelStore : IDisposable
     /// <summary>Opting out also deletes the users' lessons and verdicts. All nodes are notified.</summary>
     public async Task SetOptedOutAsync(TenantId tenant, bool isOut, CancellationToken cancellationToken)
     {
-        await _engine.ChangeAsync(
+        await engine.ChangeAsync(
             DirectoryScope.Of(tenant),
             async session => !isOut
                 ? await session.RunAsync("DELETE FROM tenant_junk_opt_out WHERE tenant = $1", tenant.Value)
@@ -70,14 +58,13 @@ internal sealed class JunkModelStore : IDisposable
                     $"DELETE FROM junk_lesson WHERE id IN ({LessonsOfTenant} FOR UPDATE SKIP LOCKED)", tenant.Value)
                     .ConfigureAwait(false)
                 + await session.RunAsync(DeleteVerdicts, tenant.Value).ConfigureAwait(false),
-            static rows => new ChangeNotice(null, Limits: rows > 0), cancellationToken).ConfigureAwait(false);
+            rows => rows > 0 ? ChangeNotice.Of(tenant, Topics.Mail) : default,
+            cancellationToken).ConfigureAwait(false);
         if (isOut)
         {
             await DeleteSkippedAsync(tenant, cancellationToken).ConfigureAwait(false);
         }
     }
-
-    public void Dispose() => _engine.LimitsChanged -= OptedOut.Clear;
 
     /// <summary>
     /// Deletes the lessons that were locked, and the verdicts that came from them. A transaction that waited for
@@ -85,19 +72,19 @@ internal sealed class JunkModelStore : IDisposable
     /// </summary>
     private async Task DeleteSkippedAsync(TenantId tenant, CancellationToken cancellationToken)
     {
-        var skipped = await _engine.ReadAsync(
+        var skipped = await engine.ReadAsync(
             session => session.ListAsync(LessonsOfTenant, static row => row.Number(0), tenant.Value),
             cancellationToken).ConfigureAwait(false);
         foreach (var id in skipped)
         {
-            await _engine.WriteAsync(
+            await engine.WriteAsync(
                 session => session.RunAsync("DELETE FROM junk_lesson WHERE id = $1", id), cancellationToken)
                 .ConfigureAwait(false);
         }
 
         if (!skipped.IsEmpty)
         {
-            await _engine.WriteAsync(session => session.RunAsync(DeleteVerdicts, tenant.Value), cancellationToken)
+            await engine.WriteAsync(session => session.RunAsync(DeleteVerdicts, tenant.Value), cancellationToken)
                 .ConfigureAwait(false);
         }
     }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sharing;
 using MailCluster.Storage.References;
@@ -56,7 +57,7 @@ internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
             async session =>
                 await session.RunAsync("DELETE FROM user_group WHERE id = $1", group.Id).ConfigureAwait(false) == 0
                     ? (GroupOutcome.NotFound, default)
-                    : (GroupOutcome.Done, await NoticeAsync(session, group.Tenant, null).ConfigureAwait(false)),
+                    : (GroupOutcome.Done, NoticeOf(group.Tenant, null)),
             static result => result.Notice, cancellationToken).ConfigureAwait(false)).Outcome;
 
     /// <summary>Returns what the change of a group would return.</summary>
@@ -87,13 +88,9 @@ internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
         return [.. groups.Select(group => group with { Addresses = [.. addresses[group.Id]] })];
     }
 
-    /// <summary>
-    /// Any domain of the tenant makes the nodes drop the cached addresses of groups, and check the rights of idle
-    /// sessions. A new address may be cached as unknown, so its own domain is named.
-    /// </summary>
-    private static async ValueTask<ChangeNotice> NoticeAsync(
-        ISqlSession session, TenantId tenant, HostedAddress? added) => new(added?.Domain.Name
-        ?? (await session.ListDomainsAsync(tenant, "", 1).ConfigureAwait(false)).FirstOrDefault()?.Name);
+    /// <param name="added">A new address may be cached as unknown, so it is named too.</param>
+    private static ChangeNotice NoticeOf(TenantId tenant, HostedAddress? added) =>
+        ChangeNotice.OfGroups(tenant, "").And(added is null ? default : ChangeNotice.OfAddress(added.ToString()));
 
     /// <summary>Removed users count as members, because they can be restored.</summary>
     private static async ValueTask<GroupOutcome> CheckAsync(
@@ -172,11 +169,11 @@ internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
             .Where(static change => change.IsRename))
         {
             await ReferenceStore.FollowAsync(session, change, rules).ConfigureAwait(false);
-            DirectorySession.Announce(session, new(change.Domain.Name, Limits: true));
         }
 
         foreach (var old in addresses.Where(edit.Drops))
         {
+            DirectorySession.Announce(session, ChangeNotice.OfAddress($"{old}", Topics.Directory | Topics.Limits));
             _ = await session.DeleteAliasAsync(old.Domain.Id, old.Name).ConfigureAwait(false);
         }
 
@@ -212,7 +209,7 @@ internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
                 }
 
                 await WriteAsync(session, id, edit, addresses).ConfigureAwait(false);
-                return (outcome, await NoticeAsync(session, tenant, edit.Address).ConfigureAwait(false));
+                return (outcome, NoticeOf(tenant, edit.Address));
             },
             static result => result.Notice, cancellationToken).ConfigureAwait(false)).Outcome;
 }

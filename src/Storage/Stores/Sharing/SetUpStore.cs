@@ -86,7 +86,7 @@ internal sealed class SetUpStore(ISqlEngine engine)
                 $"UPDATE sieve_script SET {column} = $3 WHERE {column} {InTenant} RETURNING mailbox", values)
                 .ConfigureAwait(false))
             {
-                DirectorySession.Announce(session, SieveNotice.Of(SieveOwner.Of(new MailboxId(mailbox))));
+                DirectorySession.Announce(session, ChangeNotice.OfScripts(SieveOwner.Of(new MailboxId(mailbox))));
             }
         }
 

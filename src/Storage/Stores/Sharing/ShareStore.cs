@@ -101,7 +101,7 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
                     .ConfigureAwait(false);
                 var mayLose = change.Removed != AccessRights.None && before is not null
                     && before != await session.NumberAsync(SumOfRights, key).ConfigureAwait(false);
-                return (outcome, mayLose ? new ChangeNotice(found.DomainName) : default);
+                return (outcome, mayLose ? ChangeNotice.Of(found) : default);
             },
             static result => result.Notice, CancellationToken.None).ConfigureAwait(false)).Outcome;
 

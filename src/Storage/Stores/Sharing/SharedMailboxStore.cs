@@ -19,7 +19,7 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
     public Task<DirectoryChange> AddAsync(
         DomainRecord domain, string localPart, string? name, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(domain).Adding(1), new ChangeNotice(domain.Name),
+            DirectoryScope.Of(domain).Adding(1), ChangeNotice.OfAddress($"{localPart}@{domain.Name}"),
             async session =>
             {
                 if (await session.FindDomainAsync(domain.Name).ConfigureAwait(false) is not { } found
@@ -51,7 +51,7 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
     public Task<DirectoryChange> SetSharedAsync(
         AccountRecord account, bool isShared, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
+            DirectoryScope.Of(account), ChangeNotice.OfMember(account.Tenant, account.LocalPart, account.DomainName),
             async session =>
             {
                 var id = account.Id.Value;
@@ -69,7 +69,7 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
     public Task<DirectoryChange> SetCopiesSentAsync(
         AccountRecord account, bool copiesSent, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(account), new ChangeNotice(account.DomainName),
+            DirectoryScope.Of(account), ChangeNotice.Of(account),
             session => session.ChangeRowAsync(
                 "UPDATE account SET copies_sent = $3 WHERE id = $1 AND tenant = $2", account.Id.Value,
                 account.Tenant.Value, copiesSent ? 1L : 0L),
@@ -87,7 +87,7 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
         {
             outcome = await engine.ChangeAsync(
                 DirectoryScope.Of(owner),
-                TryAsync, done => done is null ? default : new ChangeNotice(owner.DomainName), cancellationToken)
+                TryAsync, done => done is null ? default : ChangeNotice.Of(owner), cancellationToken)
                 .ConfigureAwait(false);
         }
 

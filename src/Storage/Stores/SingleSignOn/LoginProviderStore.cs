@@ -45,7 +45,7 @@ internal sealed class LoginProviderStore(ISqlEngine engine, SecretProtector secr
         var secret = provider.ClientSecret is { } text ? secrets.ProtectText(SecretColumns.ProviderSecret, text) : null;
         var tenant = provider.Tenant?.Value ?? 0;
         return engine.ChangeAsync(
-            DirectoryScope.Of(provider.Tenant), ChangeNotice.Of(provider.Tenant),
+            DirectoryScope.Of(provider.Tenant), NoticeOf(provider.Tenant),
             async session =>
             {
                 if (tenant != 0 && await session.FindTenantAsync(new(tenant)).ConfigureAwait(false) is null)
@@ -73,7 +73,7 @@ internal sealed class LoginProviderStore(ISqlEngine engine, SecretProtector secr
     /// <summary>Unlinks everybody too, which ends the sessions that the provider has begun.</summary>
     public Task<DirectoryChange> RemoveAsync(TenantId? tenant, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(tenant), ChangeNotice.Of(tenant),
+            DirectoryScope.Of(tenant), NoticeOf(tenant),
             async session =>
             {
                 await UnlinkAllAsync(session, tenant?.Value ?? 0).ConfigureAwait(false);
@@ -114,4 +114,8 @@ internal sealed class LoginProviderStore(ISqlEngine engine, SecretProtector secr
             },
             row.IsNull(9) ? null : row.Octets(9)),
         tenant?.Value ?? 0);
+
+    /// <summary>The host's provider concerns only administrators.</summary>
+    private static ChangeNotice NoticeOf(TenantId? tenant) =>
+        tenant is null ? ChangeNotice.OfHost(Topics.Jobs) : ChangeNotice.Of(tenant);
 }

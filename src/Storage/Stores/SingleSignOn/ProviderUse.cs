@@ -1,32 +1,32 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Stores.SingleSignOn;
 
 /// <summary>
-/// Knows without I/O whether the host has any login provider. It is read at startup, and after each change of the
-/// directory whose notice has a topic, as that of a provider does.
+/// Knows without I/O whether the host has any login provider. It is read at startup, and after each notice that
+/// wakes the jobs, as that of a provider does.
 /// </summary>
 internal sealed class ProviderUse : IDisposable
 {
     private readonly ISqlEngine _engine;
+    private readonly ProfileCache _cache;
     private readonly Lock _gate = new();
     private long _reads;
     private long _applied;
-    private long _version;
 
-    public ProviderUse(ISqlEngine engine)
+    public ProviderUse(ISqlEngine engine, ProfileCache cache)
     {
         _engine = engine;
-        engine.DirectoryChanged += OnChanged;
+        _cache = cache;
+        cache.Noticed += OnNoticed;
     }
 
     public bool HasAny { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
     /// <summary>True if some provider has an audience, so that mail clients can log in with its tokens.</summary>
     public bool IssuesTokens { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
-
-    /// <summary>Increases whenever a provider may have changed.</summary>
-    public long Version => Volatile.Read(ref _version);
 
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async Task LoadAsync(CancellationToken cancellationToken)
@@ -48,7 +48,6 @@ internal sealed class ProviderUse : IDisposable
     /// <summary>Reads the state again, and keeps the present one if the store is unavailable.</summary>
     public async Task RefreshAsync()
     {
-        _ = Interlocked.Increment(ref _version);
         try
         {
             await LoadAsync(CancellationToken.None).ConfigureAwait(false);
@@ -59,7 +58,13 @@ internal sealed class ProviderUse : IDisposable
         }
     }
 
-    public void Dispose() => _engine.DirectoryChanged -= OnChanged;
+    public void Dispose() => _cache.Noticed -= OnNoticed;
 
-    private void OnChanged(string domain) => _ = ChangeTopic.IsTopic(domain) ? RefreshAsync() : null;
+    private void OnNoticed(ImmutableArray<Notice> notices)
+    {
+        if (notices.Any(static notice => notice.ConcernsJobs))
+        {
+            _ = RefreshAsync();
+        }
+    }
 }

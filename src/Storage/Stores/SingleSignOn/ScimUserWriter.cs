@@ -32,7 +32,7 @@ internal sealed class ScimUserWriter(ISqlEngine engine, RenameStore renames, Tim
         HostedAddress address, ScimUser wanted, bool hasRoom, AuditScope audit, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(address.Domain).Adding(1), session => AddAsync(session, address, wanted, hasRoom, audit),
-            outcome => new(outcome == ScimOutcome.Done ? address.Domain.Name : null), cancellationToken);
+            outcome => outcome == ScimOutcome.Done ? ChangeNotice.OfAddress($"{address}") : default, cancellationToken);
 
     /// <param name="isActive">Null unless the request states it.</param>
     /// <param name="renamed">The new address, or null. The old one stays as an alias.</param>
@@ -70,7 +70,7 @@ internal sealed class ScimUserWriter(ISqlEngine engine, RenameStore renames, Tim
             await WriteAsync(session, tenant, before, wanted, isActive, audit).ConfigureAwait(false);
             if (renamed is not null)
             {
-                DirectorySession.Announce(session, ChangeNotice.Of([account.DomainName, renamed.Domain.Name], true));
+                DirectorySession.Announce(session, RenameStore.NoticeOf(account, renamed.LocalPart, renamed.Domain));
                 _ = audit.Add("user.rename", tenant, account.Address, account.Id)
                     .Set("address", account.Address, renamed.ToString()).Set("keepAlias", null, true);
             }
@@ -95,7 +95,7 @@ internal sealed class ScimUserWriter(ISqlEngine engine, RenameStore renames, Tim
     private static ValueTask<ScimUser?> FindAsync(ISqlSession session, AccountRecord account) =>
         ScimStore.FindUserAsync(session, ScimSelection.ByRow(account.Tenant, account.Id.Value));
 
-    private static ChangeNotice NoticeOf(ScimUser user) => new(user.UserName![(user.UserName!.LastIndexOf('@') + 1)..]);
+    private static ChangeNotice NoticeOf(ScimUser user) => ChangeNotice.OfAddress(user.UserName!);
 
     private static async ValueTask<bool> IsTakenAsync(ISqlSession session, TenantId tenant, ScimUser wanted) =>
         IdentityRules.Identifies(wanted.ExternalId, wanted.UserName!)
@@ -169,7 +169,6 @@ internal sealed class ScimUserWriter(ISqlEngine engine, RenameStore renames, Tim
         }
 
         _ = await IdentitySql.VoidLeaversAsync(session, [id], removed).ConfigureAwait(false);
-        DirectorySession.Announce(session, new(null, Limits: true));
         return ScimOutcome.Done;
     }
 

@@ -11,6 +11,8 @@ internal sealed record LinkedLogin(long Id, string Name, string? Domain)
 {
     public string Table => Domain is null ? "administrator" : "account";
 
+    public ChangeNotice Notice => Domain is null ? default : ChangeNotice.OfAddress(Name, Topics.Private);
+
     public static LinkedLogin Of(AccountRecord user) => new(user.Id.Value, user.Address, user.DomainName);
 
     public static LinkedLogin Of(AdministratorRow administrator) => new(administrator.Id, administrator.Name, null);
@@ -67,7 +69,7 @@ internal sealed class SubjectStore(ISqlEngine engine)
     public Task<DirectoryChange> LinkAsync(
         LoginProvider provider, LinkedLogin login, string subject, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(provider.Tenant), new ChangeNotice(login.Domain),
+            DirectoryScope.Of(provider.Tenant), login.Notice,
             async session =>
             {
                 var linked = await FindAsync(session, provider.Tenant, subject).ConfigureAwait(false);
@@ -94,7 +96,7 @@ internal sealed class SubjectStore(ISqlEngine engine)
     /// <summary>A suspended user also loses the external id, so that SCIM can hand the mailbox over.</summary>
     public Task<DirectoryChange> UnlinkAsync(LinkedLogin login, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.OfLogin(login.Domain is null ? -login.Id : login.Id), new ChangeNotice(login.Domain),
+            DirectoryScope.OfLogin(login.Domain is null ? -login.Id : login.Id), login.Notice,
             session => session.ChangeRowAsync(
                 login.Domain is null ? "UPDATE administrator SET provider_subject = NULL WHERE id = $1"
                     : "UPDATE account SET provider_subject = NULL, name_released = 0, "

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
 using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Storage.Secrets;
@@ -32,7 +33,7 @@ internal sealed class WebhookStore(ISqlEngine engine, SecretProtector secrets)
         + "WHERE (SELECT count(*) FROM webhook WHERE tenant = $1) < $6 RETURNING id";
 
     /// <summary>The notice wakes the job that sends the events, on whichever node has it.</summary>
-    private static readonly ChangeNotice s_wake = ChangeNotice.Settings;
+    private static readonly ChangeNotice s_wake = ChangeNotice.OfHost(Topics.Jobs);
 
     /// <returns>The id, or null if the owner has too many webhooks.</returns>
     public Task<long?> AddAsync(
