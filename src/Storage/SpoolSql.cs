@@ -12,13 +12,13 @@ internal static class SpoolSql
     /// <summary>
     /// Selects the columns that <see cref="SpoolColumns.Read(ISqlRow)"/> expects. Append a WHERE clause.
     /// </summary>
-    public const string Rows = $"SELECT {SpoolColumns.Names} FROM spool ";
+    public static readonly string Rows = $"SELECT {SpoolColumns.Names} FROM spool ";
 
-    public const string Find = Rows + "WHERE id = $1";
+    public static readonly string Find = Rows + "WHERE id = $1";
 
-    public const string ListOfBody = Rows + "WHERE body = $1 ORDER BY id LIMIT 1000";
+    public static readonly string ListOfBody = Rows + "WHERE body = $1 ORDER BY id LIMIT 1000";
 
-    public const string ListDue =
+    public static readonly string ListDue =
         Rows + "WHERE local = TRUE AND shard = $1 AND mailbox = $2 AND next_attempt <= $3 "
         + "ORDER BY next_attempt, id LIMIT $4";
 

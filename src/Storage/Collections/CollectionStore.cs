@@ -11,32 +11,44 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
     private const int BatchItemsMax = 500;
     private const int BatchOctetsMax = 4 * 1024 * 1024;
 
-    private const string Collections =
-        "SELECT id, kind, name, version, floor, items, octets, tombstones, properties FROM collection "
-        + "WHERE mailbox = $1 ";
+    private const string InCollection = "FROM collection_item WHERE mailbox = $1 AND collection = $2";
 
-    private const string ItemColumns =
-        "SELECT collection, name, version, uid, component, starts, ends, octets, modified, schedule_tag, properties";
+    private static readonly SqlQuery<Collection> Collections =
+        SqlQuery.Select("FROM collection c WHERE mailbox = $1", DeclareCollection);
 
-    private const string InCollection = " WHERE mailbox = $1 AND collection = $2 ";
-    private const string Items = $"{ItemColumns} FROM collection_item{InCollection}";
-    private const string ItemsWithData = $"{ItemColumns}, data FROM collection_item{InCollection}";
+    private static readonly SqlQuery<CollectionItem> Items = SqlQuery.Select(InCollection, DeclareItem);
 
-    private const string InRange =
-        $"{Items}AND is_long = 0 AND starts BETWEEN $5 AND $4 AND ends >= $3 "
-        + $"UNION ALL {Items}AND is_long = 1 AND starts <= $4 AND ends >= $3";
+    private static readonly SqlQuery<CollectionItem> ItemsWithData = SqlQuery.Select<CollectionItem>(
+        InCollection,
+        static fields =>
+        {
+            var item = DeclareItem(fields);
+            var data = fields.Octets("data");
+            return row => item(row) with { Data = data(row) };
+        });
+
+    private static readonly SqlQuery<CollectionItem> InRange = Items.Append($"""
+        AND is_long = 0 AND starts BETWEEN $5 AND $4 AND ends >= $3
+        UNION ALL {Items.Sql} AND is_long = 1 AND starts <= $4 AND ends >= $3
+        """);
 
     // One statement, so that both tables are read at the same moment. A size of -1 marks a removal.
-    private const string Changes =
-        $"{Items}AND version > 0 AND version > $3 "
-        + "UNION ALL SELECT collection, name, version, '', '', 0, 0, -1, 0, 0, '' "
-        + $"FROM collection_tombstone{InCollection}AND version > 0 AND version > $4 ORDER BY 3 LIMIT $5";
+    private static readonly SqlQuery<CollectionItem> Changes = SqlQuery.Of(
+        static list => $"""
+            SELECT {list} {InCollection} AND version > 0 AND version > $3
+            UNION ALL SELECT {list} FROM (
+                SELECT collection, name, version, '' AS uid, '' AS component, 0 AS starts, 0 AS ends, -1 AS octets,
+                    0 AS modified, 0 AS schedule_tag, '' AS properties
+                FROM collection_tombstone WHERE mailbox = $1 AND collection = $2 AND version > 0 AND version > $4) t
+            ORDER BY version LIMIT $5
+            """,
+        DeclareItem);
 
-    private static readonly KeyQuery s_byName = new(Items + "AND name", "$3");
-    private static readonly KeyQuery s_byNameWithData = new(ItemsWithData + "AND name", "$3");
+    private static readonly KeyQuery s_byName = new(Items.Append("AND name"), "$3");
+    private static readonly KeyQuery s_byNameWithData = new(ItemsWithData.Append("AND name"), "$3");
 
     private static readonly KeyQuery s_byUid =
-        new($"{ItemColumns} FROM collection_item WHERE mailbox = $1 AND uid <> '' AND uid", "$2");
+        new(SqlQuery.Select("FROM collection_item WHERE mailbox = $1 AND uid <> '' AND uid", DeclareItem), "$2");
 
     public ValueTask<ImmutableArray<Collection>> ListAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
         engine.ReadAsync(session => ListAsync(session, mailbox), cancellationToken);
@@ -47,8 +59,7 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
             ? null
             : await engine.ReadAsync(
                 session => session.FindAsync(
-                    Collections + "AND kind = $2 AND name = $3", row => ReadCollection(mailbox, row), mailbox.Value,
-                    (long)kind, name),
+                    Collections.Append("AND kind = $2 AND name = $3"), mailbox.Value, (long)kind, name),
                 cancellationToken).ConfigureAwait(false)
             ?? Collection.Defaults(mailbox).FirstOrDefault(each => each.Kind == kind && each.Name == name);
 
@@ -56,19 +67,19 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
         Collection collection, string name, CancellationToken cancellationToken) =>
         !CollectionPlan.IsValidName(name) ? default : engine.ReadAsync(
             session => session.FindAsync(
-                ItemsWithData + "AND name = $3", ReadItemWithData, collection.Mailbox.Value, collection.Id, name),
+                ItemsWithData.Append("AND name = $3"), collection.Mailbox.Value, collection.Id, name),
             cancellationToken);
 
     public ValueTask<ImmutableArray<CollectionItem>> FindByUidAsync(
         MailboxId mailbox, IReadOnlyCollection<string> uids, CancellationToken cancellationToken) =>
         engine.ReadAsync(
-            session => session.ListAsync(s_byUid.For(session), ReadItem, mailbox.Value, Keys(uids)), cancellationToken);
+            session => session.ListAsync(s_byUid.For(session), mailbox.Value, Keys(uids)), cancellationToken);
 
     public ValueTask<ImmutableArray<CollectionItem>> FindItemsAsync(
         Collection collection, IReadOnlyCollection<string> names, CancellationToken cancellationToken) =>
         engine.ReadAsync(
             session => session.ListAsync(
-                s_byName.For(session), ReadItem, collection.Mailbox.Value, collection.Id, Keys(names)),
+                s_byName.For(session), collection.Mailbox.Value, collection.Id, Keys(names)),
             cancellationToken);
 
     public async ValueTask<ImmutableArray<CollectionItem>> ListItemsAsync(
@@ -78,9 +89,9 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
         var until = (filter.Until ?? DateTimeOffset.MaxValue).ToUnixTimeMilliseconds();
         var items = await engine.ReadAsync(
             session => filter is { From: null, Until: null }
-                ? session.ListAsync(Items, ReadItem, collection.Mailbox.Value, collection.Id)
+                ? session.ListAsync(Items, collection.Mailbox.Value, collection.Id)
                 : session.ListAsync(
-                    InRange, ReadItem, collection.Mailbox.Value, collection.Id, from, until,
+                    InRange, collection.Mailbox.Value, collection.Id, from, until,
                     from - CollectionSql.ShortMilliseconds),
             cancellationToken).ConfigureAwait(false);
         return filter.Component is { } component
@@ -96,7 +107,7 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
         {
             var found = (await engine.ReadAsync(
                 session => session.ListAsync(
-                    s_byNameWithData.For(session), ReadItemWithData, collection.Mailbox.Value, collection.Id, names),
+                    s_byNameWithData.For(session), collection.Mailbox.Value, collection.Id, names),
                 cancellationToken).ConfigureAwait(false)).ToDictionary(static item => item.Name);
             foreach (var name in names)
             {
@@ -128,7 +139,7 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
         var (rows, floor) = await engine.ReadAsync(
             async session => (
                 await session.ListAsync(
-                    Changes, ReadItem, collection.Mailbox.Value, id, since.Items, removals, limit + 1L)
+                    Changes, collection.Mailbox.Value, id, since.Items, removals, limit + 1L)
                     .ConfigureAwait(false),
                 await session.NumberAsync(
                     "SELECT floor FROM collection WHERE mailbox = $1 AND id = $2", collection.Mailbox.Value, id)
@@ -160,19 +171,19 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
                     .Concat(writes.OfType<CollectionWrite.Delete>().Select(static each => (each.Collection, each.Name)))
                     .ToLookup(static each => each.Collection, static each => each.Name);
                 var items = puts.Length == 0 ? [] : await session.ListAsync(
-                    s_byUid.For(session), ReadItem, mailbox.Value, Keys(puts.Select(static put => put.Index.Uid)))
+                    s_byUid.For(session), mailbox.Value, Keys(puts.Select(static put => put.Index.Uid)))
                     .ConfigureAwait(false);
                 foreach (var named in names)
                 {
                     items = items.AddRange(await session.ListAsync(
-                        s_byName.For(session), ReadItem, mailbox.Value, named.Key, Keys(named)).ConfigureAwait(false));
+                        s_byName.For(session), mailbox.Value, named.Key, Keys(named)).ConfigureAwait(false));
                 }
 
                 var arriving = puts.Count(static put => put.Collection == Collection.InboxId);
                 if (arriving + collections[(int)Collection.InboxId].Items > CollectionLimits.InboxItemsMax)
                 {
                     items = items.AddRange(await session.ListAsync(
-                        Items + "AND version > 0 ORDER BY version LIMIT $3", ReadItem, mailbox.Value,
+                        Items.Append("AND version > 0 ORDER BY version LIMIT $3"), mailbox.Value,
                         Collection.InboxId, (long)writes.Length).ConfigureAwait(false));
                 }
 
@@ -180,19 +191,32 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
             },
             cancellationToken);
 
-    public static Collection ReadCollection(MailboxId mailbox, ISqlRow row) =>
-        new(mailbox, row.Number(0), (CollectionKind)row.Number(1), row.Text(2))
+    /// <summary>Declares a row of the table collection, which must have the alias "c".</summary>
+    public static Func<ISqlRow, Collection> DeclareCollection(SqlFields fields)
+    {
+        var mailbox = fields.Number("c.mailbox");
+        var id = fields.Number("c.id");
+        var kind = fields.Number("c.kind");
+        var name = fields.Text("c.name");
+        var version = fields.Number("c.version");
+        var floor = fields.Number("c.floor");
+        var items = fields.Number("c.items");
+        var octets = fields.Number("c.octets");
+        var tombstones = fields.Number("c.tombstones");
+        var properties = fields.Text("c.properties");
+        return row => new(new(mailbox(row)), id(row), (CollectionKind)kind(row), name(row))
         {
-            Version = row.Number(3),
-            Floor = row.Number(4),
-            Items = (int)row.Number(5),
-            Octets = row.Number(6),
-            Tombstones = (int)row.Number(7),
-            Properties = CollectionSql.Properties(row.Text(8)),
+            Version = version(row),
+            Floor = floor(row),
+            Items = (int)items(row),
+            Octets = octets(row),
+            Tombstones = (int)tombstones(row),
+            Properties = CollectionSql.Properties(properties(row)),
         };
+    }
 
     private static async ValueTask<ImmutableArray<Collection>> ListAsync(ISqlSession session, MailboxId mailbox) =>
-        await session.ListAsync(Collections + "ORDER BY id", row => ReadCollection(mailbox, row), mailbox.Value)
+        await session.ListAsync(Collections.Append("ORDER BY id"), mailbox.Value)
             .ConfigureAwait(false) is { Length: > (int)Collection.InboxId } stored
             ? stored
             : Collection.Defaults(mailbox);
@@ -222,16 +246,28 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
         }
     }
 
-    private static CollectionItem ReadItem(ISqlRow row) => new(
-        row.Number(0), row.Text(1), row.Number(2),
-        new ItemIndex(row.Text(3), row.Text(4), Bound(row.Number(5)), Bound(row.Number(6))), (int)row.Number(7),
-        row.Time(8))
+    private static Func<ISqlRow, CollectionItem> DeclareItem(SqlFields fields)
     {
-        ScheduleTag = row.Number(9) is not 0 and var tag ? tag : null,
-        Properties = CollectionSql.Properties(row.Text(10)),
-    };
-
-    private static CollectionItem ReadItemWithData(ISqlRow row) => ReadItem(row) with { Data = row.Octets(11) };
+        var collection = fields.Number("collection");
+        var name = fields.Text("name");
+        var version = fields.Number("version");
+        var uid = fields.Text("uid");
+        var component = fields.Text("component");
+        var starts = fields.Number("starts");
+        var ends = fields.Number("ends");
+        var octets = fields.Number("octets");
+        var modified = fields.Time("modified");
+        var scheduleTag = fields.Number("schedule_tag");
+        var properties = fields.Text("properties");
+        return row => new(
+            collection(row), name(row), version(row),
+            new ItemIndex(uid(row), component(row), Bound(starts(row)), Bound(ends(row))), (int)octets(row),
+            modified(row))
+        {
+            ScheduleTag = scheduleTag(row) is not 0 and var tag ? tag : null,
+            Properties = CollectionSql.Properties(properties(row)),
+        };
+    }
 
     private static DateTimeOffset? Bound(long milliseconds) =>
         milliseconds is long.MinValue or long.MaxValue ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
@@ -241,11 +277,14 @@ internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
     /// for "= ANY" it may read the whole collection, whose size it does not know.
     /// </summary>
     /// <param name="start">The query up to the name of that column.</param>
-    private sealed class KeyQuery(string start, string parameter)
+    private sealed class KeyQuery(SqlQuery<CollectionItem> start, string parameter)
     {
-        private readonly string _sqlite = $"{start} = ANY ({parameter})";
-        private readonly string _postgres = $"SELECT i.* FROM unnest({parameter}) k, LATERAL ({start} = k OFFSET 0) i";
+        private readonly SqlQuery<CollectionItem> _sqlite = start.Append($"= ANY ({parameter})");
 
-        public string For(ISqlSession session) => session is Sqlite.SqliteQueries ? _sqlite : _postgres;
+        private readonly SqlQuery<CollectionItem> _postgres =
+            start with { Sql = $"SELECT i.* FROM unnest({parameter}) k, LATERAL ({start.Sql} = k OFFSET 0) i" };
+
+        public SqlQuery<CollectionItem> For(ISqlSession session) =>
+            session is Sqlite.SqliteQueries ? _sqlite : _postgres;
     }
 }

@@ -18,7 +18,7 @@ internal sealed class ContainmentStore(ISqlEngine engine, TimeProvider time)
         + "iterations = $5, stored_key = $6, server_key = $7, foreign_hash = NULL, app_passwords = NULL, "
         + "must_change_password = 0, credential_version = credential_version + 1 WHERE id = $1 AND tenant = $2";
 
-    private const string Queued = SpoolSql.Rows
+    private static readonly string Queued = SpoolSql.Rows
         + "WHERE NOT local AND id > $1 AND (origin LIKE $2 OR route LIKE $2 OR origin LIKE $6 OR route LIKE $6 "
         + "OR (origin IS NULL AND forwarded_by IS NULL AND authenticated_user = $3 AND tenant = $4)) "
         + "ORDER BY id LIMIT $5";

@@ -27,8 +27,22 @@ internal sealed class DailyUsageStore(ISqlEngine engine)
         "(SELECT string_agg(c.plan || '=' || c.users, ' ') FROM (SELECT a.plan, count(*) AS users FROM account a "
         + "WHERE a.tenant = t.id AND a.plan IS NOT NULL AND a.folded <> 'postmaster' GROUP BY a.plan) c)";
 
-    private const string Columns =
-        "SELECT u.day, u.permanent_id, u.name, u.plan, u.user_plans, u.users, u.domains, u.messages, u.octets, u.sent";
+    private static readonly SqlQuery<UsageDay> Days =
+        SqlQuery.Select("FROM daily_usage u WHERE (u.day, u.permanent_id) > ($1, $2) AND u.day <= $3", DeclareDay);
+
+    private static readonly SqlQuery<(string, UsageDay)> LastDays = SqlQuery.Select<(string, UsageDay)>(
+        """
+        FROM tenant t JOIN daily_usage u ON u.permanent_id = coalesce(t.permanent_id, t.id)
+        AND u.day = (SELECT max(m.day) FROM daily_usage m WHERE m.permanent_id = coalesce(t.permanent_id, t.id)
+            AND m.day >= $1 AND m.day < $2)
+        WHERE t.folded = ANY ($3)
+        """,
+        static fields =>
+        {
+            var name = fields.Text("t.name");
+            var day = DeclareDay(fields);
+            return row => (name(row), day(row));
+        });
 
     private static readonly string[] s_sizes = ["users", "domains", "messages", "octets"];
 
@@ -73,11 +87,10 @@ internal sealed class DailyUsageStore(ISqlEngine engine)
     public ValueTask<ImmutableArray<UsageDay>> ListAsync(UsageDayQuery query, int limit, CancellationToken cancel)
     {
         object?[] ofTenant = query.PermanentId is { } id ? [id, query.Reader?.Value ?? 0] : [];
+        var days = ofTenant is [] ? Days : Days.Append("AND u.permanent_id = $5 AND $6 IN (0, u.tenant_row)");
         return engine.ReadAsync(
             session => session.ListAsync(
-                $"{Columns} FROM daily_usage u WHERE (u.day, u.permanent_id) > ($1, $2) AND u.day <= $3 "
-                + (ofTenant is [] ? "" : "AND u.permanent_id = $5 AND $6 IN (0, u.tenant_row) ")
-                + "ORDER BY u.day, u.permanent_id LIMIT $4", Read,
+                days.Append("ORDER BY u.day, u.permanent_id LIMIT $4"),
                 [query.After.Day, query.After.Id, (long)query.Last.DayNumber, (long)limit, .. ofTenant]),
             cancel);
     }
@@ -86,16 +99,26 @@ internal sealed class DailyUsageStore(ISqlEngine engine)
     public async ValueTask<Dictionary<string, UsageDay>> FindLastAsync(
         IEnumerable<string> tenants, DateOnly month, CancellationToken cancel) => (await engine.ReadAsync(
         session => session.ListAsync(
-            $"{Columns}, t.name FROM tenant t JOIN daily_usage u ON u.permanent_id = coalesce(t.permanent_id, t.id) "
-            + "AND u.day = (SELECT max(m.day) FROM daily_usage m WHERE m.permanent_id = coalesce(t.permanent_id, t.id) "
-            + "AND m.day >= $1 AND m.day < $2) WHERE t.folded = ANY ($3)",
-            static row => (row.Text(10), Read(row)), (long)month.DayNumber, (long)month.AddMonths(1).DayNumber,
+            LastDays, (long)month.DayNumber, (long)month.AddMonths(1).DayNumber,
             tenants.Select(Folded.Tenant).ToArray()),
         cancel).ConfigureAwait(false)).ToDictionary();
 
-    private static UsageDay Read(ISqlRow row) => new(
-        DateOnly.FromDayNumber((int)row.Number(0)), row.Number(1), row.Text(2), row.TextOrNull(3),
-        (row.TextOrNull(4)?.Split(' ') ?? []).Select(static one => one.Split('='))
-            .ToDictionary(static one => one[0], static one => long.Parse(one[1], CultureInfo.InvariantCulture)),
-        row.Number(5), row.Number(6), row.Number(7), row.Number(8), row.Number(9));
+    private static Func<ISqlRow, UsageDay> DeclareDay(SqlFields fields)
+    {
+        var day = fields.Number("u.day");
+        var permanentId = fields.Number("u.permanent_id");
+        var name = fields.Text("u.name");
+        var plan = fields.TextOrNull("u.plan");
+        var userPlans = fields.TextOrNull("u.user_plans");
+        var users = fields.Number("u.users");
+        var domains = fields.Number("u.domains");
+        var messages = fields.Number("u.messages");
+        var octets = fields.Number("u.octets");
+        var sent = fields.Number("u.sent");
+        return row => new(
+            DateOnly.FromDayNumber((int)day(row)), permanentId(row), name(row), plan(row),
+            (userPlans(row)?.Split(' ') ?? []).Select(static one => one.Split('='))
+                .ToDictionary(static one => one[0], static one => long.Parse(one[1], CultureInfo.InvariantCulture)),
+            users(row), domains(row), messages(row), octets(row), sent(row));
+    }
 }

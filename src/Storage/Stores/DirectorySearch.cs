@@ -88,30 +88,15 @@ internal sealed class DirectorySearch(ISqlEngine engine)
                 + $"{Matches(query, "account", filter with { After = null }, withNames)} "
                 + $"ORDER BY sort_key{direction}, d.folded{direction}, x.folded{direction} "
                 + $"LIMIT {query.Add((long)filter.Limit)} OFFSET {query.Add(selection.Offset)}";
-        var sql = $"SELECT x.id, x.local_part, p.name, t.name, CAST({UserSelection.IsSuspended} AS integer), "
-            + $"{UserSelection.Octets}, x.display_name, {UserSelection.LastLogin}, {UserSelection.InvitationExpiry}, "
-            + $"x.has_second_factor, CAST({UserSelection.HasNoPassword} AS integer), x.contained, x.is_shared, "
-            + $"coalesce(({HostLockSql.UserIs}x.id), {HostLockSql.OfTenant}) "
-            + $"FROM ({page}) p "
-            + "JOIN account x ON x.domain = p.domain AND x.folded = p.folded JOIN tenant t ON t.id = x.tenant "
-            + $"ORDER BY {(selection.HasDefaultOrder ? "" : $"p.sort_key{direction}, ")}"
-            + $"p.domain_folded{direction}, p.folded{direction}";
-        return await ListAsync(
-            sql, query,
-            static row => new FoundUser(
-                new AccountId(row.Number(0)), $"{row.Text(1)}@{row.Text(2)}", row.Text(3), row.Number(4) != 0,
-                row.Number(5))
-            {
-                Name = row.IsNull(6) ? null : PersonName.Clean(row.Text(6)),
-                LastLogin = row.IsNull(7) ? null : row.Time(7),
-                InvitationExpires = row.IsNull(8) ? null : row.Time(8),
-                HasSecondFactor = row.Number(9) != 0,
-                HasPassword = row.Number(10) == 0,
-                IsContained = row.Number(11) != 0,
-                IsShared = row.Number(12) != 0,
-                IsLocked = row.Number(13) != 0,
-            },
-            cancellationToken).ConfigureAwait(false);
+        var sortKey = selection.HasDefaultOrder ? "" : $"p.sort_key{direction}, ";
+        var users = SqlQuery.Select(
+            $"""
+            FROM ({page}) p
+            JOIN account x ON x.domain = p.domain AND x.folded = p.folded JOIN tenant t ON t.id = x.tenant
+            ORDER BY {sortKey}p.domain_folded{direction}, p.folded{direction}
+            """,
+            DeclareUser);
+        return await ListAsync(users.Sql, query, users.Read, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Leaves out the aliases that forward a user's mail.</summary>
@@ -193,6 +178,35 @@ internal sealed class DirectorySearch(ISqlEngine engine)
 
         string Sum(string column, string of = "0") => id is not null ? Total(column, $"= 0 - {id}", of)
             : $"(SELECT CAST(coalesce(sum({column}), 0) AS bigint) FROM host_usage WHERE month = {of})";
+    }
+
+    private static Func<ISqlRow, FoundUser> DeclareUser(SqlFields fields)
+    {
+        var id = fields.Number("x.id");
+        var localPart = fields.Text("x.local_part");
+        var domain = fields.Text("p.name");
+        var tenant = fields.Text("t.name");
+        var isSuspended = fields.Flag($"CAST({UserSelection.IsSuspended} AS integer)");
+        var octets = fields.Number(UserSelection.Octets);
+        var displayName = fields.TextOrNull("x.display_name");
+        var lastLogin = fields.TimeOrNull(UserSelection.LastLogin);
+        var invitationExpires = fields.TimeOrNull(UserSelection.InvitationExpiry);
+        var hasSecondFactor = fields.Flag("x.has_second_factor");
+        var hasNoPassword = fields.Flag($"CAST({UserSelection.HasNoPassword} AS integer)");
+        var isContained = fields.Flag("x.contained");
+        var isShared = fields.Flag("x.is_shared");
+        var isLocked = fields.Flag($"coalesce(({HostLockSql.UserIs}x.id), {HostLockSql.OfTenant})");
+        return row => new(new(id(row)), $"{localPart(row)}@{domain(row)}", tenant(row), isSuspended(row), octets(row))
+        {
+            Name = displayName(row) is { } name ? PersonName.Clean(name) : null,
+            LastLogin = lastLogin(row),
+            InvitationExpires = invitationExpires(row),
+            HasSecondFactor = hasSecondFactor(row),
+            HasPassword = !hasNoPassword(row),
+            IsContained = isContained(row),
+            IsShared = isShared(row),
+            IsLocked = isLocked(row),
+        };
     }
 
     /// <summary>Sums a column of the running totals, whose scope is a domain's id or a tenant's negative id.</summary>

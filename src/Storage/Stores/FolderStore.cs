@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Stores.Sharing;
 
@@ -13,61 +12,90 @@ namespace MailCluster.Storage.Stores;
 /// </summary>
 internal sealed class FolderStore(ISqlReader engine) : IFolderStore
 {
-    /// <summary>The columns that <see cref="Read"/> reads.</summary>
-    internal const string MessageColumns =
-        "number, uid, modseq, body, octets, wire_octets, internal_date, traits, flags, keywords, more_keywords";
+    private const string AboveUid = $"""
+        FROM message m WHERE mailbox = $1 AND folder = $2 AND removed IS NULL AND uid > $3
+        AND uid < (SELECT {VisibleFolder.UidNext} FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 AND f.id = $2)
+        """;
 
-    private const string Message = $"SELECT {MessageColumns} FROM message ";
+    private const string OfMailbox = $"FROM {VisibleFolder.Tables} WHERE f.mailbox = $1";
 
     /// <summary>Lists the messages above the UID $3, without those of an unfinished COPY.</summary>
-    internal const string ListMessages =
-        Message + "WHERE mailbox = $1 AND folder = $2 AND removed IS NULL AND uid > $3 AND uid < "
-        + $"(SELECT {VisibleFolder.UidNext} FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 AND f.id = $2)";
+    internal static readonly SqlQuery<FolderMessage> ListMessages = SqlQuery.Select(AboveUid, FolderFields.Message);
 
     /// <summary>Lists the messages above the UID $3, and the others that have changed since the MODSEQ $4.</summary>
-    internal const string ListChanges =
-        $"{ListMessages} UNION ALL {Message}WHERE mailbox = $1 AND changed > $4 AND uid <= $3 AND folder = $2";
-
-    /// <summary>The columns that <see cref="ReadFolder"/> reads.</summary>
-    internal const string FolderColumns =
-        $"f.id, f.name, f.uidvalidity, {VisibleFolder.UidNext}, {VisibleFolder.HighestModSeq}, "
-        + $"coalesce(f.special_use, ''), f.recent_from, {VisibleFolder.Counts}";
-
-    private const string Folders = $"SELECT {FolderColumns} FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 ";
+    internal static readonly SqlQuery<FolderMessage> ListChanges = SqlQuery.Of(
+        static list => $"""
+            SELECT {list} {AboveUid}
+            UNION ALL SELECT {list} FROM message m WHERE mailbox = $1 AND changed > $4 AND uid <= $3 AND folder = $2
+            """,
+        FolderFields.Message);
 
     /// <summary>
-    /// Selects folder $2 and its first subfolder, each with its number of subscriptions. Names compare as bytes, and
-    /// "0" follows the separator "/". The row comparisons force the use of the name index. With "mailbox = $1",
-    /// PostgreSQL scans all of the mailbox's folders if most mailboxes have only one.
+    /// Selects folder $2 and its first subfolder. Names compare as bytes, and "0" follows the separator "/".
     /// </summary>
-    internal const string FindFolder =
-        $"{FirstFrom}$2{WithName} f.name = $2 UNION ALL {FirstFrom}$2 || '/'{WithName} f.name < $2 || '0'";
-
-    private const string FirstFrom =
-        $"SELECT {FolderColumns}, (SELECT count(*) FROM subscription s WHERE s.mailbox = $1 AND s.name = f.name) "
-        + "FROM (SELECT * FROM folder WHERE name <> '' AND (mailbox, name) >= ($1, ";
-
-    private const string WithName =
-        $") ORDER BY mailbox, name LIMIT 1) f {VisibleFolder.JoinCopy} WHERE f.mailbox = $1 AND";
+    internal static readonly SqlQuery<(FolderRow, bool)> FindFolder = SqlQuery.Of<(FolderRow, bool)>(
+        static list => $"""
+            SELECT {list} FROM {FirstFrom("$2")} {VisibleFolder.JoinCopy} WHERE f.mailbox = $1 AND f.name = $2
+            UNION ALL SELECT {list} FROM {FirstFrom("$2 || '/'")} {VisibleFolder.JoinCopy}
+            WHERE f.mailbox = $1 AND f.name < $2 || '0'
+            """,
+        static fields =>
+        {
+            var folder = FolderFields.Folder(fields, withCounts: true);
+            var isSubscribed = fields.Flag(
+                "(SELECT count(*) FROM subscription s WHERE s.mailbox = $1 AND s.name = f.name)");
+            return row => (folder(row), isSubscribed(row));
+        });
 
     /// <summary>The flags spare a user without grants the queries of sharing.</summary>
-    private const string Summary =
-        $"SELECT next_folder, (SELECT 1 FROM share s WHERE s.grantee IN {ShareSql.GranteesOfReader} AND s.kind <= 2 "
-        + "LIMIT 1), (SELECT 1 FROM share s WHERE s.mailbox = $1 AND s.kind = 2 LIMIT 1) FROM mailbox WHERE id = $1";
+    private static readonly SqlQuery<MailboxFolders> Summary = SqlQuery.Select<MailboxFolders>(
+        "FROM mailbox WHERE id = $1",
+        static fields =>
+        {
+            var nextFolder = fields.Number("next_folder");
+            var hasShares = fields.Flag(
+                $"(SELECT 1 FROM share s WHERE s.grantee IN {ShareSql.GranteesOfReader} AND s.kind <= 2 LIMIT 1)");
+            var hasGrants = fields.Flag("(SELECT 1 FROM share s WHERE s.mailbox = $1 AND s.kind = 2 LIMIT 1)");
+            return row => new([], [], IsNew: nextFolder(row) == FolderId.Inbox.Value + 1)
+            {
+                HasShares = hasShares(row),
+                HasGrants = hasGrants(row),
+            };
+        });
 
-    private const string FindHead =
-        $"SELECT f.uidvalidity, {VisibleFolder.UidNext}, {VisibleFolder.HighestModSeq}, m.tombstone_floor "
-        + $"FROM {VisibleFolder.Tables} JOIN mailbox m ON m.id = f.mailbox WHERE f.mailbox = $1 AND f.id = $2";
+    private static readonly SqlQuery<Head> FindHead = SqlQuery.Select<Head>(
+        $"FROM {VisibleFolder.Tables} JOIN mailbox m ON m.id = f.mailbox WHERE f.mailbox = $1 AND f.id = $2",
+        static fields =>
+        {
+            var validity = fields.Number("f.uidvalidity");
+            var next = fields.Number(VisibleFolder.UidNext);
+            var highest = fields.Number(VisibleFolder.HighestModSeq);
+            var floor = fields.Number("m.tombstone_floor");
+            return row => new(new((uint)validity(row)), new((uint)next(row)), new(highest(row)), floor(row));
+        });
 
-    private const string IdOfName =
-        "(SELECT id FROM (SELECT * FROM folder WHERE name <> '' AND (mailbox, name) >= ($1, $2) "
-        + "ORDER BY mailbox, name LIMIT 1) f WHERE mailbox = $1 AND name = $2)";
+    private static readonly SqlQuery<Uid> ListRemoved = SqlQuery.Select<Uid>(
+        "FROM tombstone WHERE mailbox = $1 AND modseq > $2 AND folder = $3",
+        static fields =>
+        {
+            var uid = fields.Number("uid");
+            return row => new((uint)uid(row));
+        });
 
-    private const string FolderTypes = "ntnnntnnnnnn";
+    private static readonly SqlQuery<FolderMessage> ListNamedMessages = SqlQuery.Select(
+        AboveUid.Replace("$3", "0", StringComparison.Ordinal).Replace(
+            "$2", $"(SELECT id FROM {FirstFrom("$2")} WHERE mailbox = $1 AND name = $2)", StringComparison.Ordinal),
+        FolderFields.Message);
 
-    private static readonly string s_listNamedMessages = ListMessages
-        .Replace("$2", IdOfName, StringComparison.Ordinal).Replace("$3", "0", StringComparison.Ordinal);
+    private static readonly SqlQuery<FolderCounts> FindCounts =
+        SqlQuery.Select($"{OfMailbox} AND f.id = $2", FolderFields.Counts);
 
+    private static readonly SqlQuery<string> ListSubscribed =
+        SqlQuery.Texts("SELECT name FROM subscription WHERE mailbox = $1 ORDER BY name");
+
+    private static readonly SqlQuery<string> ListKeywords = SqlQuery.Texts(KeywordSql.ListNames);
+    private static readonly SqlQuery<FolderRow> Folders = ListFolders(withCounts: false);
+    private static readonly SqlQuery<FolderRow> CountedFolders = ListFolders(withCounts: true);
     private static readonly FolderCounts None = new(0, 0, 0, 0, 0);
 
     public ValueTask<MailboxFolders?> ListAsync(
@@ -106,8 +134,7 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
     public async ValueTask<FolderCounts> CountAsync(
         MailboxId mailbox, FolderId folder, CancellationToken cancellationToken) =>
         await engine.ReadByIndexAsync(
-            session => session.ListAsync(
-                Folders + "AND f.id = $2", ReadCounts, mailbox.Value, (long)folder.Value),
+            session => session.ListAsync(FindCounts, mailbox.Value, (long)folder.Value),
             cancellationToken).ConfigureAwait(false) is [var counts] ? counts : None;
 
     public ValueTask<FolderView?> LoadAsync(
@@ -115,7 +142,7 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
         engine.ReadByIndexAsync(async session =>
         {
             var (heads, keywords) = (HeadOf(mailbox, folder), KeywordsOf(mailbox));
-            var messages = Messages(ListMessages, mailbox.Value, (long)folder.Value, 0L);
+            var messages = ListMessages.Lookup(mailbox.Value, (long)folder.Value, 0L);
             await session.LookUpAsync(new CombinedLookup(heads, messages, keywords)).ConfigureAwait(false);
             return heads.Rows is [var head] ? head.ViewOf(folder, keywords.Rows, messages.Rows) : null;
         },
@@ -141,16 +168,21 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
         },
         cancellationToken);
 
-    private static SqlLookup<FolderMessage> Messages(string sql, params object?[] values) =>
-        new(sql, Read, values) { Columns = "nnnnnnnnnnt" };
+    /// <summary>
+    /// Selects the first folder from a name on. The row comparison forces the use of the name index. With
+    /// "mailbox = $1", PostgreSQL scans all of the mailbox's folders if most mailboxes have only one.
+    /// </summary>
+    private static string FirstFrom(string name) =>
+        $"(SELECT * FROM folder WHERE name <> '' AND (mailbox, name) >= ($1, {name}) ORDER BY mailbox, name LIMIT 1) f";
+
+    private static SqlQuery<FolderRow> ListFolders(bool withCounts) =>
+        SqlQuery.Select($"{OfMailbox} ORDER BY f.id", fields => FolderFields.Folder(fields, withCounts));
 
     private static SqlLookup<(FolderRow Folder, bool IsSubscribed)> Named(MailboxId mailbox, string name)
     {
         // No folder's name is empty or has a NUL or a lone surrogate. The last two cannot be sent to PostgreSQL.
         var isText = !name.EnumerateRunes().Any(static rune => rune.Value is 0 or 0xFFFD);
-        return new(
-            FindFolder, static row => (ReadFolder(row, withCounts: true), row.Number(12) > 0), mailbox.Value,
-            isText ? name : "") { Columns = FolderTypes + "n" };
+        return FindFolder.Lookup(mailbox.Value, isText ? name : "");
     }
 
     private static async ValueTask<MailboxFolders?> FoldersOfAsync(
@@ -163,7 +195,7 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
     private static async ValueTask<FolderView?> LoadNamedAsync(
         ISqlSession session, MailboxId mailbox, string name, SqlLookup<(FolderRow Folder, bool IsSubscribed)> named)
     {
-        var (messages, keywords) = (Messages(s_listNamedMessages, named.Values), KeywordsOf(mailbox));
+        var (messages, keywords) = (ListNamedMessages.Lookup(named.Values), KeywordsOf(mailbox));
         await session.LookUpAsync(new CombinedLookup(named, messages, keywords)).ConfigureAwait(false);
         return named.Rows.FirstOrDefault(row => row.Folder.Name == name).Folder is { } folder
             ? new Head(folder.UidValidity, folder.UidNext, folder.HighestModSeq, Floor: 0)
@@ -177,8 +209,8 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
     {
         var (heads, keywords) = (HeadOf(mailbox, since.Folder), KeywordsOf(mailbox));
         var removed = RemovedFrom(mailbox, since.Folder, since.HighestModSeq);
-        var messages = Messages(
-            ListChanges, mailbox.Value, (long)since.Folder.Value,
+        var messages = ListChanges.Lookup(
+            mailbox.Value, (long)since.Folder.Value,
             since.Count == 0 ? 0L : since[since.Count - 1].Uid.Value, since.HighestModSeq.Value);
         await session.LookUpAsync(new CombinedLookup([.. before, heads, messages, keywords, removed]))
             .ConfigureAwait(false);
@@ -190,16 +222,15 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
             : new FolderDelta(head.Highest, head.Next, keywords.Rows, head.Known(messages.Rows), removed.Rows);
     }
 
-    private static SqlLookup<Uid> RemovedFrom(MailboxId mailbox, FolderId folder, ModSeq since) => new(
-        "SELECT uid FROM tombstone WHERE mailbox = $1 AND modseq > $2 AND folder = $3",
-        static row => new Uid((uint)row.Number(0)), mailbox.Value, since.Value, (long)folder.Value) { Columns = "n" };
+    private static SqlLookup<Uid> RemovedFrom(MailboxId mailbox, FolderId folder, ModSeq since) =>
+        ListRemoved.Lookup(mailbox.Value, since.Value, (long)folder.Value);
 
     private static SqlLookup<Head> HeadOf(MailboxId mailbox, FolderId folder) =>
-        new(FindHead, Head.Read, mailbox.Value, (long)folder.Value) { Columns = "nnnn" };
+        FindHead.Lookup(mailbox.Value, (long)folder.Value);
 
     private static ValueTask<ImmutableArray<Head>> HeadAsync(
         ISqlSession session, MailboxId mailbox, FolderId folder) =>
-        session.ListAsync(FindHead, Head.Read, mailbox.Value, (long)folder.Value);
+        session.ListAsync(FindHead, mailbox.Value, (long)folder.Value);
 
     /// <summary>
     /// The rows usually arrive in order. ORDER BY could make PostgreSQL read and sort a large folder before it sends
@@ -219,46 +250,14 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
     }
 
     /// <summary>Run it after the messages' lookup. A keyword gets its name before any message uses it.</summary>
-    internal static SqlLookup<string> KeywordsOf(MailboxId mailbox) =>
-        new(KeywordSql.ListNames, static row => row.Text(0), mailbox.Value) { Columns = "t" };
-
-    internal static FolderRow ReadFolder(ISqlRow row, bool withCounts) => new(
-        new FolderId((int)row.Number(0)), row.Text(1), new UidValidity((uint)row.Number(2)),
-        new Uid((uint)row.Number(3)), new ModSeq(row.Number(4)), row.Text(5) is { Length: > 0 } use ? use : null,
-        new Uid((uint)row.Number(6)))
-    {
-        Counts = withCounts ? ReadCounts(row) : null,
-    };
-
-    private static FolderCounts ReadCounts(ISqlRow row) =>
-        new((int)row.Number(7), (int)row.Number(8), (int)row.Number(9), (int)row.Number(10), row.Number(11));
-
-    public static FolderMessage Read(ISqlRow row) => new(
-        new MessageNumber(row.Number(0)), new Uid((uint)row.Number(1)), new ModSeq(row.Number(2)),
-        new BodyId(row.Number(3)), (uint)row.Number(4), (uint)row.Number(5), row.Number(6),
-        (MessageTraits)row.Number(7), (MessageAttributes)row.Number(8), row.Number(9))
-    {
-        MoreKeywords = row.IsNull(10) ? null : row.Text(10),
-    };
+    internal static SqlLookup<string> KeywordsOf(MailboxId mailbox) => ListKeywords.Lookup(mailbox.Value);
 
     /// <summary>The parts of a <see cref="CombinedLookup"/> that list all folders of a mailbox.</summary>
     internal sealed class Listing(MailboxId mailbox, bool withCounts)
     {
-        private readonly SqlLookup<MailboxFolders> _summary = new(
-            Summary,
-            static row => new([], [], IsNew: row.Number(0) == FolderId.Inbox.Value + 1)
-            {
-                HasShares = !row.IsNull(1),
-                HasGrants = !row.IsNull(2),
-            },
-            mailbox.Value) { Columns = "nnn" };
-
-        private readonly SqlLookup<FolderRow> _folders = new(
-            Folders + "ORDER BY f.id", row => ReadFolder(row, withCounts), mailbox.Value) { Columns = FolderTypes };
-
-        private readonly SqlLookup<string> _subscribed = new(
-            "SELECT name FROM subscription WHERE mailbox = $1 ORDER BY name", static row => row.Text(0),
-            mailbox.Value) { Columns = "t" };
+        private readonly SqlLookup<MailboxFolders> _summary = Summary.Lookup(mailbox.Value);
+        private readonly SqlLookup<FolderRow> _folders = (withCounts ? CountedFolders : Folders).Lookup(mailbox.Value);
+        private readonly SqlLookup<string> _subscribed = ListSubscribed.Lookup(mailbox.Value);
 
         public SqlLookup[] Parts => [_summary, _folders, _subscribed];
 
@@ -268,10 +267,6 @@ internal sealed class FolderStore(ISqlReader engine) : IFolderStore
 
     private readonly record struct Head(UidValidity Validity, Uid Next, ModSeq Highest, long Floor)
     {
-        public static Head Read(ISqlRow row) => new(
-            new UidValidity((uint)row.Number(0)), new Uid((uint)row.Number(1)), new ModSeq(row.Number(2)),
-            row.Number(3));
-
         public FolderView ViewOf(FolderId folder, ImmutableArray<string> keywords, ImmutableArray<FolderMessage> all) =>
             new(folder, Validity, Next, Highest, keywords, ByUid(Known(all)).AsSpan());
 

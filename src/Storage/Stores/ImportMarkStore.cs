@@ -18,16 +18,6 @@ internal sealed record MarkWrite(string Key, string? Note = null, string? Former
 /// <summary>Reads and rewrites the marks by which an import follows its messages from one pass to the next.</summary>
 internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
 {
-    private const string Columns =
-        "m.number, m.uid, m.modseq, m.body, m.octets, m.wire_octets, m.internal_date, m.traits, m.flags, m.keywords, "
-        + "m.more_keywords, m.folder";
-
-    // The addition keeps the planner from scanning the mailbox for each mark.
-    private const string List =
-        $"SELECT {Columns}, i.source, i.note FROM (SELECT source, note, body FROM import_mark WHERE mailbox = $1 "
-        + "AND source > $2 ORDER BY source LIMIT $3) i LEFT JOIN message m ON m.body = i.body AND m.mailbox + 0 = $1 "
-        + "ORDER BY i.source, m.number";
-
     private const string Put =
         "INSERT INTO import_mark (mailbox, source, note, since) VALUES ($1, $2, $3, $4) "
         + "ON CONFLICT (mailbox, source) DO UPDATE SET note = $3, since = $4";
@@ -45,6 +35,24 @@ internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
         + "JOIN domain d ON d.id = a.domain WHERE i.source = ANY ($2) AND i.body IS NULL AND i.note IS NOT NULL "
         + "AND i.mailbox <> $1 AND a.removed IS NULL LIMIT 1000";
 
+    private static readonly SqlQuery<PlacedMessage> Messages =
+        SqlQuery.Select("FROM message m WHERE m.mailbox = $1", DeclareMessage);
+
+    // The addition keeps the planner from scanning the mailbox for each mark.
+    private static readonly SqlQuery<MarkRow> List = SqlQuery.Select<MarkRow>(
+        """
+        FROM (SELECT source, note, body FROM import_mark WHERE mailbox = $1 AND source > $2 ORDER BY source LIMIT $3) i
+        LEFT JOIN message m ON m.body = i.body AND m.mailbox + 0 = $1 ORDER BY i.source, m.number
+        """,
+        static fields =>
+        {
+            var key = fields.Text("i.source");
+            var note = fields.TextOrNull("i.note");
+            var hasMessage = fields.Flag("m.mailbox");
+            var message = DeclareMessage(fields);
+            return row => new(key(row), note(row), hasMessage(row) ? message(row) : null);
+        });
+
     /// <summary>Lists marks in the order of their keys. A mark has one row for each copy of its message.</summary>
     public ValueTask<ImmutableArray<MarkRow>> ListAsync(
         MailboxId mailbox, string after, int limit, CancellationToken cancellationToken) =>
@@ -52,11 +60,9 @@ internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
             async session =>
             {
                 var names = await KeywordsAsync(session, mailbox).ConfigureAwait(false);
-                return await session.ListAsync(
-                    List,
-                    row => new MarkRow(
-                        row.Text(12), row.IsNull(13) ? null : row.Text(13), row.IsNull(0) ? null : Read(row, names)),
-                    mailbox.Value, after, limit).ConfigureAwait(false);
+                var marks = await session.ListAsync(List, mailbox.Value, after, limit).ConfigureAwait(false);
+                return ImmutableArray.CreateRange(
+                    marks, mark => mark.Message is { } one ? mark with { Message = WithKeywords(one, names) } : mark);
             },
             cancellationToken);
 
@@ -64,9 +70,7 @@ internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
     public ValueTask<ImmutableArray<PlacedMessage>> FindAsync(
         MailboxId mailbox, long[] numbers, CancellationToken cancellationToken) =>
         engine.ReadAsync(
-            session => session.ListAsync(
-                $"SELECT {Columns} FROM message m WHERE m.mailbox = $1 AND m.number = ANY ($2)",
-                static row => Read(row, []), mailbox.Value, numbers),
+            session => session.ListAsync(Messages.Append("AND m.number = ANY ($2)"), mailbox.Value, numbers),
             cancellationToken);
 
     /// <summary>Lists all messages, with or without a mark, in the order of their numbers.</summary>
@@ -76,10 +80,9 @@ internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
             async session =>
             {
                 var names = await KeywordsAsync(session, mailbox).ConfigureAwait(false);
-                return await session.ListAsync(
-                    $"SELECT {Columns} FROM message m WHERE m.mailbox = $1 AND m.number > $2 "
-                    + "ORDER BY m.number LIMIT $3",
-                    row => Read(row, names), mailbox.Value, after, limit).ConfigureAwait(false);
+                var page = Messages.Append("AND m.number > $2 ORDER BY m.number LIMIT $3");
+                var messages = await session.ListAsync(page, mailbox.Value, after, limit).ConfigureAwait(false);
+                return ImmutableArray.CreateRange(messages, WithKeywords, names);
             },
             cancellationToken);
 
@@ -130,11 +133,14 @@ internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
     private static ValueTask<ImmutableArray<string>> KeywordsAsync(ISqlSession session, MailboxId mailbox) =>
         session.ListAsync(KeywordSql.ListNames, static row => row.Text(0), mailbox.Value);
 
-    private static PlacedMessage Read(ISqlRow row, ImmutableArray<string> names)
+    private static Func<ISqlRow, PlacedMessage> DeclareMessage(SqlFields fields)
     {
-        var message = FolderStore.Read(row);
-        return new(
-            new FolderId((int)row.Number(11)), message,
-            message.AllKeywords.IsEmpty || names.IsEmpty ? [] : message.AllKeywords.NamesIn(names));
+        var message = FolderFields.Message(fields);
+        var folder = fields.Number("m.folder");
+        return row => new(new FolderId((int)folder(row)), message(row), []);
     }
+
+    private static PlacedMessage WithKeywords(PlacedMessage placed, ImmutableArray<string> names) =>
+        placed.Message.AllKeywords.IsEmpty || names.IsEmpty ? placed
+            : placed with { Keywords = placed.Message.AllKeywords.NamesIn(names) };
 }

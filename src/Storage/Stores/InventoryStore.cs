@@ -11,9 +11,18 @@ internal sealed record InventoryRow(FolderMessage Message, int Folder, bool IsCh
 internal sealed class InventoryStore(ISqlEngine engine)
 {
     // Removed messages have negative numbers.
-    private const string Messages =
-        "SELECT number, uid, modseq, body, octets, wire_octets, internal_date, traits, flags, keywords, "
-        + "more_keywords, folder, changed FROM message WHERE mailbox = $1";
+    private static readonly SqlQuery<InventoryRow> Page = SqlQuery.Select<InventoryRow>(
+        "FROM message m WHERE mailbox = $1 AND number > $2 ORDER BY number LIMIT $3",
+        static fields =>
+        {
+            var message = FolderFields.Message(fields);
+            var folder = fields.Number("folder");
+            var changed = fields.NumberOrNull("changed");
+            return row => new(message(row), (int)folder(row), changed(row) is not null, []);
+        });
+
+    private static readonly SqlQuery<FolderMessage> ByNumber =
+        SqlQuery.Select("FROM message m WHERE mailbox = $1 AND number = ANY ($2)", FolderFields.Message);
 
     public ValueTask<ImmutableArray<InventoryRow>> ListMessagesAsync(
         MailboxId mailbox, long after, int limit, CancellationToken cancellationToken) =>
@@ -23,8 +32,8 @@ internal sealed class InventoryStore(ISqlEngine engine)
                 var names = await session.ListAsync(KeywordSql.ListNames, static row => row.Text(0), mailbox.Value)
                     .ConfigureAwait(false);
                 return await session.ListAsync(
-                    $"{Messages} AND number > $2 ORDER BY number LIMIT $3", row => Read(row, names), mailbox.Value,
-                    Math.Max(after, 0), limit).ConfigureAwait(false);
+                    Page.Sql, row => WithKeywords(Page.Read(row), names), mailbox.Value, Math.Max(after, 0), limit)
+                    .ConfigureAwait(false);
             },
             cancellationToken);
 
@@ -32,9 +41,7 @@ internal sealed class InventoryStore(ISqlEngine engine)
     public ValueTask<ImmutableArray<FolderMessage>> FindAsync(
         MailboxId mailbox, long[] numbers, CancellationToken cancellationToken) =>
         engine.ReadAsync(
-            session => session.ListAsync(
-                $"{Messages} AND number = ANY ($2)", FolderStore.Read, mailbox.Value,
-                Array.FindAll(numbers, static number => number > 0)),
+            session => session.ListAsync(ByNumber, mailbox.Value, Array.FindAll(numbers, static number => number > 0)),
             cancellationToken);
 
     public ValueTask<ImmutableArray<(string Folder, string Name, byte[] Value)>> ListMetadataAsync(
@@ -45,11 +52,7 @@ internal sealed class InventoryStore(ISqlEngine engine)
                 static row => (row.Text(0), row.Text(1), row.Octets(2)), mailbox.Value),
             cancellationToken);
 
-    private static InventoryRow Read(ISqlRow row, ImmutableArray<string> names)
-    {
-        var message = FolderStore.Read(row);
-        return new(
-            message, (int)row.Number(11), !row.IsNull(12),
-            message.AllKeywords.IsEmpty || names.IsEmpty ? [] : message.AllKeywords.NamesIn(names));
-    }
+    private static InventoryRow WithKeywords(InventoryRow row, ImmutableArray<string> names) =>
+        row.Message.AllKeywords.IsEmpty || names.IsEmpty ? row
+            : row with { Keywords = row.Message.AllKeywords.NamesIn(names) };
 }

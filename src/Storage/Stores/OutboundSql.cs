@@ -42,7 +42,7 @@ internal static class OutboundSql
         "SELECT destination, tenant, next_attempt FROM spool WHERE NOT local AND (marks & 12) = 0 "
         + "AND next_attempt + 0 < 253402300799999 AND next_attempt <= $1 ORDER BY next_attempt LIMIT $2";
 
-    public const string ListDue =
+    public static readonly string ListDue =
         $"SELECT {SpoolColumns.Names} FROM spool WHERE " + Active
         + " AND shard = $1 AND destination = $2 AND tenant = $3 AND next_attempt <= $4 "
         + "ORDER BY next_attempt, id LIMIT $5";
@@ -51,18 +51,18 @@ internal static class OutboundSql
         "SELECT count(*) FROM spool WHERE " + Active + " AND shard = $1 AND destination = $2";
 
     /// <summary>Like ListDue, but without new rows, which are stored as due at time 0.</summary>
-    public const string ListDueRetries =
+    public static readonly string ListDueRetries =
         $"SELECT {SpoolColumns.Names} FROM spool WHERE " + Active
         + " AND shard = $1 AND destination = $2 AND tenant = $3 AND next_attempt > 0 AND next_attempt <= $4 "
         + "ORDER BY next_attempt, id LIMIT $5";
 
     /// <summary>Lists the rows of domain $1 in shard $5 that were accepted before $2 and lack the marks $3.</summary>
-    public const string ListLate =
+    public static readonly string ListLate =
         $"SELECT {SpoolColumns.Names} FROM spool WHERE " + Active
         + " AND shard = $5 AND destination = $1 AND queued < $2 AND (marks & $3) = 0 ORDER BY queued, id LIMIT $4";
 
     /// <summary>Like ListLate, but only rows without a delay warning so far. They have an index of their own.</summary>
-    public const string ListUntold =
+    public static readonly string ListUntold =
         $"SELECT {SpoolColumns.Names} FROM spool WHERE NOT local AND (marks & 13) = 0 "
         + "AND next_attempt < 253402300799999 AND destination = $1 AND queued < $2 AND (marks & $3) = 0 "
         + "ORDER BY queued, id LIMIT $4";
@@ -70,18 +70,18 @@ internal static class OutboundSql
     /// <summary>
     /// Lists rows after id $2 that have one of the marks $1. $3 is the sending user, or empty for all.
     /// </summary>
-    public const string ListMarked =
+    public static readonly string ListMarked =
         $"SELECT {SpoolColumns.Names} FROM spool WHERE (marks & $1) <> 0 AND id > $2 "
         + $"AND {OfUser} ORDER BY id LIMIT $4";
 
     /// <summary>Like ListMarked, for the marks that put a row on hold. An index covers the inner query.</summary>
-    public const string ListHeld =
+    public static readonly string ListHeld =
         $"SELECT {SpoolColumns.Names} FROM spool WHERE id IN (SELECT id FROM spool WHERE (marks & 12) <> 0 "
         + $"AND (marks & $1) <> 0 AND id > $2 AND {OfUser} ORDER BY id LIMIT $4) "
         + "ORDER BY id";
 
     /// <summary>Lists at most $2 rows of body $1, with the failed ones (mark 16) first.</summary>
-    public const string ListCopies =
+    public static readonly string ListCopies =
         $"SELECT {SpoolColumns.Names} FROM spool WHERE body = $1 AND " + Active
         + " ORDER BY (marks & 16) DESC, next_attempt, id LIMIT $2";
 

@@ -22,23 +22,16 @@ internal sealed record OwnRetentions(ImmutableArray<OwnRetention> Domains, Immut
     private const string ConfiguredName = "retention_days";
     private const string Configured = $"(SELECT value FROM store_value WHERE name = '{ConfiguredName}')";
 
-    private const string OfDomains = $"""
-        SELECT d.id, d.name, {Configured}, t.retention_days,
-            d.own_retention_days, d.retention_days, d.kept_days, d.host_days
-        FROM domain d JOIN tenant t ON t.id = d.tenant WHERE d.own_retention_days IS NOT NULL
-        """;
+    private static readonly SqlQuery<OwnRetention> OfDomains = SqlQuery.Select(
+        "FROM domain d JOIN tenant t ON t.id = d.tenant WHERE d.own_retention_days IS NOT NULL", DeclareDomain);
 
     /// <summary>Includes removed users, who can be restored. Their tenant and domain are negative.</summary>
-    private const string OfMailboxes = $"""
-        SELECT a.id, a.local_part || '@' || d.name, {Configured}, t.retention_days,
-            d.own_retention_days, d.retention_days, d.kept_days, d.host_days,
-            a.own_retention_days, a.retention_days, a.kept_days, a.host_days
+    private static readonly SqlQuery<OwnRetention> OfMailboxes = SqlQuery.Select(
+        """
         FROM account a JOIN domain d ON d.id = abs(a.domain) JOIN tenant t ON t.id = abs(a.tenant)
         WHERE a.own_retention_days IS NOT NULL
-        """;
-
-    private const int DomainColumn = 4;
-    private const int MailboxColumn = 8;
+        """,
+        DeclareMailbox);
 
     public IEnumerable<OwnRetention> All => Domains.Concat(Mailboxes);
 
@@ -126,34 +119,54 @@ internal sealed record OwnRetentions(ImmutableArray<OwnRetention> Domains, Immut
 
     private static async ValueTask<OwnRetentions> ReadAsync(
         ISqlSession session, string ofDomain, string ofMailbox, params object[] values) => new(
-        await session.ListAsync($"{OfDomains} AND {ofDomain}", ReadDomain, values).ConfigureAwait(false),
-        await session.ListAsync($"{OfMailboxes} AND {ofMailbox}", ReadMailbox, values).ConfigureAwait(false));
+        await session.ListAsync(OfDomains.Append($"AND {ofDomain}"), values).ConfigureAwait(false),
+        await session.ListAsync(OfMailboxes.Append($"AND {ofMailbox}"), values).ConfigureAwait(false));
 
     private static ValueTask<ImmutableArray<OwnRetention>> ListAsync(
         ISqlSession session, LimitLevel level, long[] ids) => level == LimitLevel.Domain
-        ? session.ListAsync($"{OfDomains} AND d.id = ANY ($1)", ReadDomain, ids)
-        : session.ListAsync($"{OfMailboxes} AND a.id = ANY ($1)", ReadMailbox, ids);
+        ? session.ListAsync(OfDomains.Append("AND d.id = ANY ($1)"), ids)
+        : session.ListAsync(OfMailboxes.Append("AND a.id = ANY ($1)"), ids);
 
-    private static OwnRetention ReadDomain(ISqlRow row)
+    private static Func<ISqlRow, OwnRetention> DeclareDomain(SqlFields fields)
     {
-        var inherited = new PartyLimit(row.NumberOrNull(2), row.NumberOrNull(3), null, null) { IsRetention = true };
-        var time = ReadLevel(row, DomainColumn, LimitLevel.Domain, inherited);
-        return new(row.Number(0), row.Text(1), time, time.AsSet.InForce);
+        var id = fields.Number("d.id");
+        var name = fields.Text("d.name");
+        var configured = fields.NumberOrNull(Configured);
+        var ofTenant = fields.NumberOrNull("t.retention_days");
+        var level = DeclareLevel(fields, LimitLevel.Domain);
+        return row =>
+        {
+            var time = level(row, new PartyLimit(configured(row), ofTenant(row), null, null) { IsRetention = true });
+            return new(id(row), name(row), time, time.AsSet.InForce);
+        };
     }
 
-    private static OwnRetention ReadMailbox(ISqlRow row)
+    private static Func<ISqlRow, OwnRetention> DeclareMailbox(SqlFields fields)
     {
-        var domain = ReadDomain(row).Time;
-        var time = ReadLevel(row, MailboxColumn, LimitLevel.Mailbox, domain.Stored);
-        var enforced = time.AsSet with { Domain = domain.AsSet.Domain };
-        return new(row.Number(0), row.Text(1), time, enforced.InForce);
+        var id = fields.Number("a.id");
+        var address = fields.Text("a.local_part || '@' || d.name");
+        var ofDomain = DeclareDomain(fields);
+        var level = DeclareLevel(fields, LimitLevel.Mailbox);
+        return row =>
+        {
+            var domain = ofDomain(row).Time;
+            var time = level(row, domain.Stored);
+            var enforced = time.AsSet with { Domain = domain.AsSet.Domain };
+            return new(id(row), address(row), time, enforced.InForce);
+        };
     }
 
-    private static KeptRetention ReadLevel(ISqlRow row, int first, LimitLevel level, PartyLimit inherited)
+    private static Func<ISqlRow, PartyLimit, KeptRetention> DeclareLevel(SqlFields fields, LimitLevel level)
     {
-        var stored = inherited
-            .With(Party.Tenant, level, row.NumberOrNull(first))
-            .With(Party.Host, level, row.NumberOrNull(first + 1));
-        return Split(stored, level, keptDays: row.NumberOrNull(first + 2), hostDays: row.NumberOrNull(first + 3));
+        var table = level == LimitLevel.Domain ? "d" : "a";
+        var byTenant = fields.NumberOrNull($"{table}.own_retention_days");
+        var byHost = fields.NumberOrNull($"{table}.retention_days");
+        var keptDays = fields.NumberOrNull($"{table}.kept_days");
+        var hostDays = fields.NumberOrNull($"{table}.host_days");
+        return (row, inherited) =>
+        {
+            var stored = inherited.With(Party.Tenant, level, byTenant(row)).With(Party.Host, level, byHost(row));
+            return Split(stored, level, keptDays(row), hostDays(row));
+        };
     }
 }

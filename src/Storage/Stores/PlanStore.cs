@@ -128,7 +128,7 @@ internal sealed class PlanStore(ISqlEngine engine)
                     plan ?? "").ConfigureAwait(false),
             cancellationToken);
 
-    public static TenantLimits LimitsOf(ISqlRow row, int first) =>
+    private static TenantLimits LimitsOf(ISqlRow row, int first) =>
         new(row.NumberOrNull(first), (int?)row.NumberOrNull(first + 1), (int?)row.NumberOrNull(first + 2));
 
     private static async ValueTask WriteAsync(ISqlSession session, ServicePlan? old, ServicePlan plan)

@@ -9,14 +9,14 @@ namespace MailCluster.Storage.Stores;
 /// <summary>Lists removed messages with everything that a restore needs. They have the negated mailbox id.</summary>
 internal static class RemovedMessageReads
 {
-    private const string List =
-        "SELECT m.number, m.body, m.octets, m.wire_octets, m.traits, m.internal_date, m.removed, m.folder, "
-        + "coalesce(f.name, r.name), coalesce(f.special_use, r.special_use), m.flags, m.keywords, m.former_keywords, "
-        + "(SELECT i.since FROM import_mark i WHERE i.mailbox = $2 "
-        + $"AND i.source = '{RemovedMessage.MarkPrefix}' || m.number), m.more_keywords "
-        + "FROM (SELECT * FROM message WHERE mailbox = $1 AND number > $3 ORDER BY number LIMIT $4) m "
-        + "LEFT JOIN folder f ON f.mailbox = $2 AND f.id = m.folder "
-        + "LEFT JOIN removed_folder r ON r.mailbox = $2 AND r.id = m.folder ORDER BY m.number";
+    private const string Page = """
+        FROM (SELECT * FROM message WHERE mailbox = $1 AND number > $3 ORDER BY number LIMIT $4) m
+        LEFT JOIN folder f ON f.mailbox = $2 AND f.id = m.folder
+        LEFT JOIN removed_folder r ON r.mailbox = $2 AND r.id = m.folder ORDER BY m.number
+        """;
+
+    private const string RestoreMark =
+        $"import_mark i WHERE i.mailbox = $2 AND i.source = '{RemovedMessage.MarkPrefix}' || m.number";
 
     public static async ValueTask<ImmutableArray<RemovedMessage>> ListAsync(
         ISqlSession session, MailboxId mailbox, MessageNumber after, int limit)
@@ -25,27 +25,40 @@ internal static class RemovedMessageReads
         var rows = await session.ListAsync(
             $"SELECT id, name FROM {KeywordSql.All}", static row => (Index: (int)row.Number(0), Name: row.Text(1)),
             mailbox.Value).ConfigureAwait(false);
-        var keywords = rows.ToDictionary();
-        return await session.ListAsync(
-            List, row => Read(row, keywords), -mailbox.Value, mailbox.Value, after.Value, limit).ConfigureAwait(false);
+        var query = SqlQuery.Select(Page, fields => Declare(fields, rows.ToDictionary()));
+        return await session.ListAsync(query, -mailbox.Value, mailbox.Value, after.Value, limit).ConfigureAwait(false);
     }
 
-    private static RemovedMessage Read(ISqlRow row, Dictionary<int, string> keywords)
+    private static Func<ISqlRow, RemovedMessage> Declare(SqlFields fields, Dictionary<int, string> names)
     {
-        var set = new KeywordSet(row.Number(11), row.IsNull(14) ? null : row.Text(14));
-        return new(
-            new(row.Number(0)), new(row.Number(1)), (uint)row.Number(2), (uint)row.Number(3),
-            (MessageTraits)row.Number(4), row.Time(5), row.Time(6))
+        var number = fields.Number("m.number");
+        var body = fields.Number("m.body");
+        var octets = fields.Number("m.octets");
+        var wireOctets = fields.Number("m.wire_octets");
+        var traits = fields.Number("m.traits");
+        var internalDate = fields.Time("m.internal_date");
+        var removed = fields.Time("m.removed");
+        var folder = fields.Number("m.folder");
+        var folderName = fields.TextOrNull("coalesce(f.name, r.name)");
+        var specialUse = fields.TextOrNull("coalesce(f.special_use, r.special_use)");
+        var flags = fields.Number("m.flags");
+        var bits = fields.Number("m.keywords");
+        var moreBits = fields.TextOrNull("m.more_keywords");
+        var formerKeywords = fields.TextOrNull("m.former_keywords");
+        var isRestored = fields.Flag($"(SELECT 1 FROM {RestoreMark})");
+        return row => new(
+            new(number(row)), new(body(row)), (uint)octets(row), (uint)wireOctets(row), (MessageTraits)traits(row),
+            internalDate(row), removed(row))
         {
-            FolderId = new((int)row.Number(7)),
-            Folder = row.IsNull(8) ? null : new NewFolder(row.Text(8), row.IsNull(9) ? null : row.Text(9)),
-            Flags = (MessageAttributes)row.Number(10),
+            FolderId = new((int)folder(row)),
+            Folder = folderName(row) is { } name ? new NewFolder(name, specialUse(row)) : null,
+            Flags = (MessageAttributes)flags(row),
             Keywords =
             [
-                .. set.Indexes().Select(keywords.GetValueOrDefault).OfType<string>(),
-                .. row.IsNull(12) ? [] : row.Text(12).Split(' ', StringSplitOptions.RemoveEmptyEntries),
+                .. new KeywordSet(bits(row), moreBits(row)).Indexes().Select(names.GetValueOrDefault).OfType<string>(),
+                .. formerKeywords(row)?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [],
             ],
-            IsRestored = !row.IsNull(13),
+            IsRestored = isRestored(row),
         };
     }
 }

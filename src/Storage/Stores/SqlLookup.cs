@@ -15,12 +15,6 @@ internal abstract class SqlLookup(string sql, object?[] values)
     /// <summary>The types of the columns, which a <see cref="CombinedLookup"/> needs.</summary>
     public ImmutableArray<SqlType> Types { get; init; } = [];
 
-    /// <summary>Sets the types from letters: n is a number, t text, b bytes.</summary>
-    public string Columns
-    {
-        init => Types = [.. value.Select(static letter => (SqlType)"ntb".IndexOf(letter))];
-    }
-
     /// <summary>Takes the next row of the result.</summary>
     public abstract void Add(ISqlRow row);
 

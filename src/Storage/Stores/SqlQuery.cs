@@ -2,7 +2,8 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Storage.Stores;
 
-/// <summary>A query with the types of its columns and the reader of its rows. Keep it in a static field.</summary>
+/// <summary>A query with the types of its columns and the reader of its rows.</summary>
+/// <remarks>Keep a frequent query in a static field.</remarks>
 internal sealed record SqlQuery<T>(string Sql, ImmutableArray<SqlType> Types, Func<ISqlRow, T> Read)
 {
     /// <summary>Returns this query with further clauses at its end.</summary>

@@ -3,10 +3,6 @@ namespace MailCluster.Storage.Stores;
 /// <summary>SQL for tenants that works on both engines (<see cref="ISqlSession"/>).</summary>
 internal static class TenantSql
 {
-    public const string Find = Columns + "WHERE t.folded = $1";
-
-    public const string List = Columns + "WHERE t.folded > $1 ORDER BY t.folded LIMIT $2";
-
     public const string Set =
         "UPDATE tenant SET is_suspended = CAST($1 AS integer), total_octets = $2, "
         + "users_max = $3, dmarc = CAST($4 AS integer), "
@@ -39,13 +35,6 @@ internal static class TenantSql
     /// <summary>Like UsersLeft, but by the tenant's case-folded name. Returns no row for an unknown tenant.</summary>
     public static readonly string UsersLeftOfName =
         UsersLeft.Replace("t.id = $1", "t.folded = $1", StringComparison.Ordinal);
-
-    private const string Columns =
-        "SELECT t.id, t.name, CAST(t.is_suspended AS bigint), t.total_octets, "
-        + "t.users_max, CAST(t.dmarc AS bigint), CAST(t.search_index AS bigint), "
-        + "(SELECT count(*) FROM domain d WHERE d.tenant = t.id), t.requires_second_factor, "
-        + $"coalesce(t.permanent_id, t.id), {HostLockSql.OfTenant}, t.plan, t.domains_max, "
-        + $"{PlanSql.TotalOctets}, {PlanSql.UsersMax}, {PlanSql.DomainsMax} FROM tenant t ";
 
     // Each usage query takes the month ($1), a limit ($2) and the last name of the previous page ($3).
     public static readonly string UsageOfTenants =

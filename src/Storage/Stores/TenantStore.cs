@@ -12,6 +12,10 @@ namespace MailCluster.Storage.Stores;
 /// </param>
 internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = null) : ITenantStore
 {
+    private static readonly SqlQuery<TenantState> Tenants = SqlQuery.Select("FROM tenant t", DeclareState);
+    private static readonly SqlQuery<TenantState> ByName = Tenants.Append("WHERE t.folded = $1");
+    private static readonly SqlQuery<TenantState> Page = Tenants.Append("WHERE folded > $1 ORDER BY folded LIMIT $2");
+
     public async ValueTask<TenantState?> FindAsync(string name, CancellationToken cancellationToken) =>
         await engine.ReadAsync(session => FindAsync(session, name), cancellationToken).ConfigureAwait(false);
 
@@ -46,7 +50,7 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
     public ValueTask<ImmutableArray<TenantState>> ListAsync(
         string? after, int limit, CancellationToken cancellationToken) =>
         engine.ReadAsync(
-            session => session.ListAsync(TenantSql.List, State, Folded.Tenant(after ?? ""), (long)limit),
+            session => session.ListAsync(Page, Folded.Tenant(after ?? ""), (long)limit),
             cancellationToken);
 
     public Task<DirectoryChange> AddAsync(string name, TenantTerms terms, CancellationToken cancellationToken) =>
@@ -164,7 +168,7 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
     }
 
     private static async ValueTask<TenantState?> FindAsync(ISqlSession session, string name) =>
-        await session.ListAsync(TenantSql.Find, State, Folded.Tenant(name)).ConfigureAwait(false) is [var found]
+        await session.ListAsync(ByName, Folded.Tenant(name)).ConfigureAwait(false) is [var found]
             ? found
             : null;
 
@@ -174,26 +178,43 @@ internal sealed class TenantStore(ISqlEngine engine, string? awaitIndexWrites = 
             (long)terms.Dmarc, terms.HasSearchIndex ? 1L : 0L, Folded.Tenant(name), terms.Plan ?? "",
             terms.DomainsMax).ConfigureAwait(false);
 
-    private static TenantState State(ISqlRow row) => new(
-        new TenantId(row.Number(0)),
-        row.Text(1),
-        new TenantTerms(
-            row.Number(2) != 0,
-            row.NumberOrNull(3),
-            (int?)row.NumberOrNull(4),
-            (DmarcAction)row.Number(5),
-            row.Number(6) != 0)
-        {
-            Plan = row.TextOrNull(11),
-            DomainsMax = (int?)row.NumberOrNull(12),
-        },
-        row.Number(7))
+    private static Func<ISqlRow, TenantTerms> DeclareTerms(SqlFields fields)
     {
-        Lock = (HostLock)row.Number(10),
-        Limits = PlanStore.LimitsOf(row, 13),
-        RequiresSecondFactor = row.Number(8) != 0,
-        PermanentId = row.Number(9),
-    };
+        var isSuspended = fields.Flag("CAST(t.is_suspended AS bigint)");
+        var totalOctets = fields.NumberOrNull("t.total_octets");
+        var usersMax = fields.NumberOrNull("t.users_max");
+        var dmarc = fields.Number("CAST(t.dmarc AS bigint)");
+        var hasSearchIndex = fields.Flag("CAST(t.search_index AS bigint)");
+        var plan = fields.TextOrNull("t.plan");
+        var domainsMax = fields.NumberOrNull("t.domains_max");
+        return row => new(
+            isSuspended(row), totalOctets(row), (int?)usersMax(row), (DmarcAction)dmarc(row), hasSearchIndex(row))
+        {
+            Plan = plan(row),
+            DomainsMax = (int?)domainsMax(row),
+        };
+    }
+
+    private static Func<ISqlRow, TenantState> DeclareState(SqlFields fields)
+    {
+        var id = fields.Number("t.id");
+        var name = fields.Text("t.name");
+        var terms = DeclareTerms(fields);
+        var domains = fields.Number("(SELECT count(*) FROM domain d WHERE d.tenant = t.id)");
+        var requiresSecondFactor = fields.Flag("t.requires_second_factor");
+        var permanentId = fields.Number("coalesce(t.permanent_id, t.id)");
+        var hostLock = fields.Number(HostLockSql.OfTenant);
+        var totalOctets = fields.NumberOrNull(PlanSql.TotalOctets);
+        var usersMax = fields.NumberOrNull(PlanSql.UsersMax);
+        var domainsMax = fields.NumberOrNull(PlanSql.DomainsMax);
+        return row => new(new TenantId(id(row)), name(row), terms(row), domains(row))
+        {
+            Lock = (HostLock)hostLock(row),
+            Limits = new(totalOctets(row), (int?)usersMax(row), (int?)domainsMax(row)),
+            RequiresSecondFactor = requiresSecondFactor(row),
+            PermanentId = permanentId(row),
+        };
+    }
 
     private static UsageRow Usage(ISqlRow row) => new(
         row.Text(0), row.Number(1), row.Number(2), row.Number(3),

@@ -49,21 +49,18 @@ internal sealed class TokenStore(ISqlEngine engine)
 
     private const string IsStopped = $"({IdentitySql.IsLocked} OR k.created < u.void_before)";
 
-    private const string Rows =
-        "SELECT k.name, k.tenant, k.role, k.can_write, k.created, k.created_by, k.expires, k.last_used, t.name, "
-        + "CAST(coalesce(t.is_suspended, k.tenant) AS bigint), k.is_for_scim, a.name, "
-        + $"CASE WHEN {IsStopped} THEN 1 ELSE 0 END, {HostLockSql.OfTenant} "
-        + $"FROM {WithMakers}LEFT JOIN tenant t ON t.id = k.tenant WHERE ";
+    private static readonly SqlQuery<TokenRow> Rows =
+        SqlQuery.Select($"FROM {WithMakers}LEFT JOIN tenant t ON t.id = k.tenant WHERE", Declare);
 
     public ValueTask<TokenRow?> FindAsync(byte[] digest, CancellationToken cancellationToken) =>
-        engine.ReadAsync(session => session.FindAsync(Rows + "k.digest = $1", Read, digest), cancellationToken);
+        engine.ReadAsync(session => session.FindAsync(Rows.Append("k.digest = $1"), digest), cancellationToken);
 
     /// <summary>Returns the tokens of this name, of up to two owners.</summary>
     /// <param name="tenant">Null searches the host, whose token comes first, and all tenants.</param>
     public ValueTask<ImmutableArray<TokenRow>> FindAsync(
         TenantId? tenant, string name, CancellationToken cancellationToken) => engine.ReadAsync(
         session => session.ListAsync(
-            Rows + $"{Of(tenant)} AND k.folded = $2 ORDER BY k.tenant LIMIT 2", Read, tenant?.Value ?? 0,
+            Rows.Append($"{Of(tenant)} AND k.folded = $2 ORDER BY k.tenant LIMIT 2"), tenant?.Value ?? 0,
             Folded.Tenant(name)),
         cancellationToken);
 
@@ -72,7 +69,7 @@ internal sealed class TokenStore(ISqlEngine engine)
         TenantId? tenant, (long Tenant, string Name) after, int limit, CancellationToken cancellationToken) =>
         engine.ReadAsync(
             session => session.ListAsync(
-                Rows + $"{Of(tenant)} AND (k.tenant, k.folded) > ($2, $3) ORDER BY k.tenant, k.folded LIMIT $4", Read,
+                Rows.Append($"{Of(tenant)} AND (k.tenant, k.folded) > ($2, $3) ORDER BY k.tenant, k.folded LIMIT $4"),
                 tenant?.Value ?? 0, after.Tenant, Folded.Tenant(after.Name), limit),
             cancellationToken);
 
@@ -106,16 +103,33 @@ internal sealed class TokenStore(ISqlEngine engine)
 
     private static string Of(TenantId? tenant) => tenant is null ? "k.tenant >= $1" : "k.tenant = $1";
 
-    private static TokenRow Read(ISqlRow row) => new(
-        row.Text(0), row.Number(1) == 0 ? null : new TenantId(row.Number(1)), (int)row.Number(2), row.Number(3) != 0,
-        row.Time(4), row.Text(5), row.IsNull(6) ? null : row.Time(6))
+    private static Func<ISqlRow, TokenRow> Declare(SqlFields fields)
     {
-        LastUsed = row.IsNull(7) ? null : row.Time(7),
-        TenantName = row.IsNull(8) ? null : row.Text(8),
-        IsTenantSuspended = row.Number(9) != 0,
-        IsTenantLocked = row.Number(13) != 0,
-        IsForScim = row.Number(10) != 0,
-        Maker = row.TextOrNull(11),
-        IsStopped = row.Number(12) != 0,
-    };
+        var name = fields.Text("k.name");
+        var tenant = fields.Number("k.tenant");
+        var role = fields.Number("k.role");
+        var canWrite = fields.Flag("k.can_write");
+        var created = fields.Time("k.created");
+        var createdBy = fields.Text("k.created_by");
+        var expires = fields.TimeOrNull("k.expires");
+        var lastUsed = fields.TimeOrNull("k.last_used");
+        var tenantName = fields.TextOrNull("t.name");
+        var isTenantSuspended = fields.Flag("CAST(coalesce(t.is_suspended, k.tenant) AS bigint)");
+        var isTenantLocked = fields.Flag(HostLockSql.OfTenant);
+        var isForScim = fields.Flag("k.is_for_scim");
+        var maker = fields.TextOrNull("a.name");
+        var isStopped = fields.Flag($"CASE WHEN {IsStopped} THEN 1 ELSE 0 END");
+        return row => new(
+            name(row), tenant(row) == 0 ? null : new TenantId(tenant(row)), (int)role(row), canWrite(row), created(row),
+            createdBy(row), expires(row))
+        {
+            LastUsed = lastUsed(row),
+            TenantName = tenantName(row),
+            IsTenantSuspended = isTenantSuspended(row),
+            IsTenantLocked = isTenantLocked(row),
+            IsForScim = isForScim(row),
+            Maker = maker(row),
+            IsStopped = isStopped(row),
+        };
+    }
 }

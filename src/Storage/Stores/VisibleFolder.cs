@@ -17,9 +17,4 @@ internal static class VisibleFolder
     public const string HighestModSeq = "coalesce(c.highest_modseq, f.highest_modseq)";
 
     public const string Messages = "coalesce(c.messages, f.messages)";
-
-    /// <summary>Five columns, in the order of <see cref="Shared.Mailboxes.Folders.FolderCounts"/>.</summary>
-    public const string Counts =
-        $"{Messages}, coalesce(c.unseen, f.unseen), coalesce(c.deleted, f.deleted), coalesce(c.recent, f.recent), "
-        + "coalesce(c.wire_octets, f.wire_octets)";
 }

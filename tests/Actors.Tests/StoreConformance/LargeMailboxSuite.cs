@@ -109,8 +109,8 @@ public abstract class LargeMailboxSuite(IStoreEngine engine) : StoreSuite(engine
         (string Sql, object[] Values)[] statements =
         [
             (MailboxSql.CountInbox, []), (MailboxSql.ListInbox.Sql, [3L]), (UnfinishedCopySql.Find.Sql, []),
-            (FolderStore.FindFolder, ["INBOX"]), (FolderStore.ListMessages, [(long)Second.Value, 0L]),
-            (FolderStore.ListChanges, [(long)FolderId.Inbox.Value, 1L << 31, 1L << 40]),
+            (FolderStore.FindFolder.Sql, ["INBOX"]), (FolderStore.ListMessages.Sql, [(long)Second.Value, 0L]),
+            (FolderStore.ListChanges.Sql, [(long)FolderId.Inbox.Value, 1L << 31, 1L << 40]),
         ];
         foreach (var (sql, values) in statements)
         {
@@ -135,8 +135,8 @@ public abstract class LargeMailboxSuite(IStoreEngine engine) : StoreSuite(engine
         }
 
         Assert.InRange(await Engine.CostAsync(GroupStore.Groups, tenant.Value), 1, 200);
-        Assert.InRange(await Engine.CostAsync(ShareStore.Received, alice.Value), 1, 200);
-        Assert.InRange(await Engine.CostAsync(CollectionShareStore.Grants, alice.Value, 1L, 3L, 1L), 1, 200);
+        Assert.InRange(await Engine.CostAsync(ShareStore.Received.Sql, alice.Value), 1, 200);
+        Assert.InRange(await Engine.CostAsync(CollectionShareStore.Grants.Sql, alice.Value, 1L, 3L, 1L), 1, 200);
     }
 
     [Fact]

@@ -46,10 +46,10 @@ internal static class ClusterSql
     public const string ReadNodesAtVersion =
         $"SELECT {NodeColumns}, v.cluster::text FROM node n, cluster_version v WHERE v.version = $1 ORDER BY n.id";
 
-    private const string NodeColumns =
-        "n.id, n.name, n.incarnation, n.address, n.state, "
-        + "extract(epoch FROM n.lease_until - clock_timestamp())::float8, n.version, n.wire_version, n.unreached, "
-        + "n.lease_until = 'epoch'";
+    private const string NodeColumns = """
+        n.id, n.name, n.incarnation, n.address, n.state, n.version, n.wire_version, n.unreached,
+        extract(epoch FROM n.lease_until - clock_timestamp())::float8 AS lease_left, n.lease_until = 'epoch' AS has_left
+        """;
 
     /// <summary>Returns no rows if the cluster version is still $1, the one that the caller already has.</summary>
     public const string ReadShards =

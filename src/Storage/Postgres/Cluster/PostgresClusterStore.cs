@@ -256,7 +256,8 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
         NpgsqlConnection connection, Known known, CancellationToken cancellationToken)
     {
         var rows = await Sql.ListAsync(
-            connection, ClusterSql.ReadNodesAtVersion, static row => (Node: ReadNode(row), Cluster: row.GetString(10)),
+            connection, ClusterSql.ReadNodesAtVersion,
+            static row => (Node: ReadNode(row), Cluster: row.GetString("cluster")),
             cancellationToken, known.Version).ConfigureAwait(false);
         return rows is [var first, ..]
             ? new ClusterTable(first.Cluster, known.Version, [.. rows.Select(static row => row.Node)], known.Shards)
@@ -297,11 +298,12 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
     }
 
     private static NodeRow ReadNode(NpgsqlDataReader row) => new(
-        new NodeId(row.GetInt32(0)), row.GetString(1), new Incarnation(row.GetInt64(2)), row.GetString(3),
-        (NodeState)row.GetInt16(4), Left(row.GetDouble(5)), row.GetString(6), row.GetInt32(7))
+        new NodeId(row.GetInt32("id")), row.GetString("name"), new Incarnation(row.GetInt64("incarnation")),
+        row.GetString("address"), (NodeState)row.GetInt16("state"), Left(row.GetDouble("lease_left")),
+        row.GetString("version"), row.GetInt32("wire_version"))
     {
-        Unreached = [.. row.GetFieldValue<int[]>(8).Select(static node => new NodeId(node))],
-        HasLeft = row.GetBoolean(9),
+        Unreached = [.. row.GetFieldValue<int[]>("unreached").Select(static node => new NodeId(node))],
+        HasLeft = row.GetBoolean("has_left"),
     };
 
     private static ShardRow ReadShard(NpgsqlDataReader row) => new(

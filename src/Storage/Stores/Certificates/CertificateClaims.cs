@@ -43,7 +43,7 @@ internal sealed class CertificateClaims(ISqlEngine engine)
             async session =>
             {
                 if (await session.FindAsync(
-                    CertificateStore.Select + Earliest + " FOR UPDATE", CertificateStore.Read, (long)queue,
+                    CertificateStore.Rows.Append(Earliest + " FOR UPDATE"), (long)queue,
                     now.ToUnixTimeMilliseconds()).ConfigureAwait(false) is not { } row)
                 {
                     return null;

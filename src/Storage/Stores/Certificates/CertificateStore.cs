@@ -12,10 +12,6 @@ internal readonly record struct CertificateFilter(TenantId? Tenant = null, DateT
 /// <summary>Reads the state of certificates, and records what administrators request.</summary>
 internal sealed class CertificateStore(ISqlEngine engine)
 {
-    public const string Select =
-        "SELECT domain, subject, due, claim, requests, progress, version, names, directory, not_before, not_after "
-        + "FROM certificate ";
-
     private const string OfTenant =
         "AND EXISTS (SELECT 1 FROM domain d WHERE d.id = certificate.domain AND d.tenant = $4) ";
 
@@ -36,14 +32,11 @@ internal sealed class CertificateStore(ISqlEngine engine)
     private const string Recheck =
         "UPDATE certificate SET due = $3 WHERE domain = $1 AND subject = $2 AND claim = 0 AND due > $3";
 
-    public static CertificateRow Read(ISqlRow row) => new(
-        new(row.Number(0), row.Text(1)), row.Time(2), row.Number(3), row.Number(4),
-        JsonSerializer.Deserialize(row.Text(5), CertificateProgressJson.Default.CertificateProgress)!,
-        row.Number(6) == 0 ? null : new(row.Text(7).Split(' '), row.Text(8), row.Time(9), row.Time(10)));
+    public static SqlQuery<CertificateRow> Rows { get; } = SqlQuery.Select("FROM certificate", Declare);
 
     public ValueTask<CertificateRow?> FindAsync(CertificateId id, CancellationToken cancellationToken) =>
         engine.ReadAsync(
-            session => session.FindAsync(Select + "WHERE domain = $1 AND subject = $2", Read, id.Domain, id.Subject),
+            session => session.FindAsync(Rows.Append("WHERE domain = $1 AND subject = $2"), id.Domain, id.Subject),
             cancellationToken);
 
     /// <summary>Returns a page in the order of the subjects.</summary>
@@ -52,7 +45,7 @@ internal sealed class CertificateStore(ISqlEngine engine)
         CertificateFilter filter, CertificateId? after, int limit, CancellationToken cancellationToken)
     {
         List<object?> values = [after?.Subject ?? "", after?.Domain ?? 0, (long)limit];
-        var sql = Select + "WHERE (subject, domain) > ($1, $2) AND domain >= 0 ";
+        var sql = "WHERE (subject, domain) > ($1, $2) AND domain >= 0 ";
         if (filter.Tenant is { } tenant)
         {
             values.Add(tenant.Value);
@@ -66,7 +59,7 @@ internal sealed class CertificateStore(ISqlEngine engine)
         }
 
         return engine.ReadAsync(
-            session => session.ListAsync(sql + "ORDER BY subject, domain LIMIT $3", Read, [.. values]),
+            session => session.ListAsync(Rows.Append(sql + "ORDER BY subject, domain LIMIT $3"), [.. values]),
             cancellationToken);
     }
 
@@ -100,4 +93,23 @@ internal sealed class CertificateStore(ISqlEngine engine)
                 return await session.RunAsync(sql, id.Domain, id.Subject, at).ConfigureAwait(false) > 0;
             },
             isChanged => isChanged ? new ChangeNotice(id.Subject) : default, cancellationToken);
+
+    private static Func<ISqlRow, CertificateRow> Declare(SqlFields fields)
+    {
+        var domain = fields.Number("domain");
+        var subject = fields.Text("subject");
+        var due = fields.Time("due");
+        var claim = fields.Number("claim");
+        var requests = fields.Number("requests");
+        var progress = fields.Text("progress");
+        var isIssued = fields.Flag("version");
+        var names = fields.Text("names");
+        var directory = fields.Text("directory");
+        var notBefore = fields.Time("not_before");
+        var notAfter = fields.Time("not_after");
+        return row => new(
+            new(domain(row), subject(row)), due(row), claim(row), requests(row),
+            JsonSerializer.Deserialize(progress(row), CertificateProgressJson.Default.CertificateProgress)!,
+            isIssued(row) ? new(names(row).Split(' '), directory(row), notBefore(row), notAfter(row)) : null);
+    }
 }

@@ -21,34 +21,46 @@ internal sealed class AccountHeadLookup(AccountId reader, MailboxId owner)
         + $"AND (SELECT count(*) = {FlaggedMax} OR max(flags & 8) > 0 FROM (SELECT flags FROM message "
         + $"WHERE mailbox = $1 AND changed > i.modseq ORDER BY changed LIMIT {FlaggedMax}) flagged) THEN 1 ELSE 0 END";
 
-    private const string Counters =
-        $"SELECT ({StoreHistory.CurrentQuery}), m.modseq, m.tombstone_floor, i.version, i.seed, i.modseq, "
-        + $"i.last_number, i.is_complete, i.gone_rows, i.folders, {MayHaveNewDeleted} "
-        + "FROM mailbox m JOIN account a ON a.id = m.id "
-        + "LEFT JOIN email_index i ON i.mailbox = m.id WHERE m.id = $1 AND a.removed IS NULL";
+    private static readonly SqlQuery<Counters> FindCounters = SqlQuery.Select<Counters>(
+        """
+        FROM mailbox m JOIN account a ON a.id = m.id LEFT JOIN email_index i ON i.mailbox = m.id
+        WHERE m.id = $1 AND a.removed IS NULL
+        """,
+        static fields =>
+        {
+            var history = fields.Text($"({StoreHistory.CurrentQuery})");
+            var modSeq = fields.Number("m.modseq");
+            var floor = fields.Number("m.tombstone_floor");
+            var index = DeclareIndex(fields);
+            var mayHaveNewDeleted = fields.Flag(MayHaveNewDeleted);
+            return row => new(history(row), modSeq(row), floor(row), index(row), mayHaveNewDeleted(row));
+        });
+
+    private static readonly SqlQuery<(string, long)> SortOrders = SqlQuery.Select<(string, long)>(
+        $"FROM annotation WHERE mailbox = $1 AND name = '{AccountFolder.SortOrderEntry}'",
+        static fields =>
+        {
+            var folder = fields.Text("folder");
+            var digits = fields.Octets("value");
+            return row => (folder(row), ReadSortOrder(digits(row)));
+        });
+
+    private static readonly SqlQuery<ReceivedShare> Shares =
+        ShareStore.Received.Append("AND s.mailbox = $2 AND s.kind <= 2");
+
+    private static readonly SqlQuery<FolderId> Unsubscribed = SqlQuery.Select<FolderId>(
+        "FROM unsubscribed_share WHERE account = $1 AND mailbox = $2",
+        static fields =>
+        {
+            var folder = fields.Number("folder");
+            return row => new((int)folder(row));
+        });
 
     private readonly FolderStore.Listing _folders = new(owner, withCounts: true);
-
-    private readonly SqlLookup<(string, long, long, EmailIndex, bool)> _counters = new(
-        Counters, static row => (row.Text(0), row.Number(1), row.Number(2), ReadIndex(row), row.Number(10) != 0),
-        owner.Value)
-    {
-        Columns = "tnnnnnnnnbn",
-    };
-
-    private readonly SqlLookup<(string, long)> _sortOrders = new(
-        $"SELECT folder, value FROM annotation WHERE mailbox = $1 AND name = '{AccountFolder.SortOrderEntry}'",
-        static row => (row.Text(0), ReadSortOrder(row.Octets(1))), owner.Value) { Columns = "tb" };
-
-    private readonly SqlLookup<ReceivedShare> _shares = new(
-        ShareStore.Received + "AND s.mailbox = $2 AND s.kind <= 2", ShareStore.ReadReceived, reader.Value, owner.Value)
-    {
-        Columns = "ntnntn",
-    };
-
-    private readonly SqlLookup<FolderId> _unsubscribed = new(
-        "SELECT folder FROM unsubscribed_share WHERE account = $1 AND mailbox = $2",
-        static row => new((int)row.Number(0)), reader.Value, owner.Value) { Columns = "n" };
+    private readonly SqlLookup<Counters> _counters = FindCounters.Lookup(owner.Value);
+    private readonly SqlLookup<(string, long)> _sortOrders = SortOrders.Lookup(owner.Value);
+    private readonly SqlLookup<ReceivedShare> _shares = Shares.Lookup(reader.Value, owner.Value);
+    private readonly SqlLookup<FolderId> _unsubscribed = Unsubscribed.Lookup(reader.Value, owner.Value);
 
     public SqlLookup[] Parts => reader.Mailbox == owner
         ? [.. _folders.Parts, _counters, _sortOrders]
@@ -74,7 +86,19 @@ internal sealed class AccountHeadLookup(AccountId reader, MailboxId owner)
     private static int ReadSortOrder(byte[] digits) =>
         int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var order) ? order : 0;
 
-    private static EmailIndex ReadIndex(ISqlRow row) => row.IsNull(3) ? EmailIndex.None : new(
-        row.Number(3), row.Number(4), row.Number(5), row.Number(6), row.Number(7) != 0, row.Number(8),
-        [.. EmailIndexStore.ReadFolders(row.Octets(9))]);
+    private static Func<ISqlRow, EmailIndex> DeclareIndex(SqlFields fields)
+    {
+        var version = fields.NumberOrNull("i.version");
+        var seed = fields.Number("i.seed");
+        var modSeq = fields.Number("i.modseq");
+        var lastNumber = fields.Number("i.last_number");
+        var isComplete = fields.Flag("i.is_complete");
+        var goneRows = fields.Number("i.gone_rows");
+        var folders = fields.Octets("i.folders");
+        return row => version(row) is not { } stored ? EmailIndex.None : new(
+            stored, seed(row), modSeq(row), lastNumber(row), isComplete(row), goneRows(row),
+            [.. EmailIndexStore.ReadFolders(folders(row))]);
+    }
+
+    private sealed record Counters(string History, long ModSeq, long Floor, EmailIndex Index, bool MayHaveDeleted);
 }

@@ -19,15 +19,21 @@ internal sealed class CollectionShareStore(ISqlEngine engine) : ICollectionShare
 
     // $2 is the kind of collection, $3 the kind of grant, and $4 the id of the default collection. That collection has
     // no row until its owner's first write.
-    public const string Grants =
-        "SELECT coalesce(c.id, $4), c.kind, c.name, c.version, c.floor, c.items, c.octets, c.tombstones, c.properties, "
-        + $"s.mailbox, {ShareSql.OwnerAddress}, {ShareSql.OwnerState}, s.kind, s.name, s.rights, s.grantee, "
-        + "o.display_name, coalesce(w.is_hidden, 0), coalesce(w.properties, ''), o.was_personal "
-        + $"FROM {ShareSql.GrantsThenOwners} "
-        + "LEFT JOIN collection c ON c.mailbox = s.mailbox AND c.kind = $2 AND (s.kind = 1 OR c.name = s.name) "
-        + "LEFT JOIN collection_view w ON w.account = $1 AND w.mailbox = s.mailbox "
-        + $"AND w.collection = coalesce(c.id, $4) WHERE {ShareSql.CountsForReader} AND s.kind IN (1, $3) "
-        + "AND (c.id IS NOT NULL OR s.kind = 1 OR s.name = 'default') ";
+    public static readonly SqlQuery<CollectionGrant> Grants = SqlQuery.Select(
+        $"""
+        FROM {ShareSql.GrantsThenOwners}
+        LEFT JOIN collection c ON c.mailbox = s.mailbox AND c.kind = $2 AND (s.kind = 1 OR c.name = s.name)
+        LEFT JOIN collection_view w ON w.account = $1 AND w.mailbox = s.mailbox AND w.collection = coalesce(c.id, $4)
+        WHERE {ShareSql.CountsForReader} AND s.kind IN (1, $3)
+        AND (c.id IS NOT NULL OR s.kind = 1 OR s.name = 'default')
+        """,
+        Declare);
+
+    private static readonly SqlQuery<CollectionGrant> GrantsOfOne =
+        Grants.Append("AND s.mailbox = $5 AND coalesce(c.id, $4) = $6");
+
+    private static readonly SqlQuery<CollectionGrant> FirstGrants =
+        Grants.Append("ORDER BY s.grantee DESC, s.mailbox, coalesce(c.id, $4) LIMIT $5");
 
     private const string OfView = "account = $1 AND mailbox = $2 AND collection = $3";
 
@@ -43,10 +49,8 @@ internal sealed class CollectionShareStore(ISqlEngine engine) : ICollectionShare
             : [reader.Value, (long)kind, (long)ShareKind.AddressBook, Collection.DefaultAddressBookId];
         return engine.ReadAsync(
             session => only is var (owner, id)
-                ? session.ListAsync(
-                    Grants + "AND s.mailbox = $5 AND coalesce(c.id, $4) = $6", Read, [.. values, owner.Value, id])
-                : session.ListAsync(
-                    Grants + "ORDER BY s.grantee DESC, s.mailbox, 1 LIMIT $5", Read, [.. values, GrantsMax]),
+                ? session.ListAsync(GrantsOfOne, [.. values, owner.Value, id])
+                : session.ListAsync(FirstGrants, [.. values, GrantsMax]),
             CancellationToken.None);
     }
 
@@ -90,14 +94,25 @@ internal sealed class CollectionShareStore(ISqlEngine engine) : ICollectionShare
             "UPDATE collection_view SET is_hidden = 0 WHERE account = $1 AND is_hidden <> 0", reader.Value),
         cancellationToken);
 
-    private static CollectionGrant Read(ISqlRow row)
+    private static Func<ISqlRow, CollectionGrant> Declare(SqlFields fields)
     {
-        var (owner, kind) = (new MailboxId(row.Number(9)), (ShareKind)row.Number(12));
-        return new(
-            new(owner, row.Text(10), new(row.Number(11)), new(kind, row.Text(13)), (AccessRights)row.Number(14)),
-            row.IsNull(16) ? null : PersonName.Clean(row.Text(16)),
-            kind != ShareKind.Mailbox && new Grantee(row.Number(15)).IsUser,
-            row.IsNull(1) ? Collection.Defaults(owner)[(int)row.Number(0)] : CollectionStore.ReadCollection(owner, row),
-            row.Number(17) != 0, CollectionSql.Properties(row.Text(18)), WasPersonal: row.Number(19) != 0);
+        var id = fields.Number("coalesce(c.id, $4)");
+        var isStored = fields.Flag("c.mailbox");
+        var stored = CollectionStore.DeclareCollection(fields);
+        var received = ShareStore.DeclareReceived(fields);
+        var grantee = fields.Number("s.grantee");
+        var ownerName = fields.TextOrNull("o.display_name");
+        var isHidden = fields.Flag("w.is_hidden");
+        var properties = fields.Text("coalesce(w.properties, '')");
+        var wasPersonal = fields.Flag("o.was_personal");
+        return row =>
+        {
+            var share = received(row);
+            return new(
+                share, ownerName(row) is { } name ? PersonName.Clean(name) : null,
+                share.Part.Kind != ShareKind.Mailbox && new Grantee(grantee(row)).IsUser,
+                isStored(row) ? stored(row) : Collection.Defaults(share.Owner)[(int)id(row)],
+                isHidden(row), CollectionSql.Properties(properties(row)), wasPersonal(row));
+        };
     }
 }

@@ -14,54 +14,17 @@ namespace MailCluster.Storage.Stores.Sharing;
 /// </remarks>
 internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
 {
-    private const string Columns =
-        "r.number, r.folder, r.uid, r.body, r.thread, r.received, r.flags, r.created, r.changed, r.gone";
-
-    private const string Rows = $"SELECT {Columns} FROM email_row r WHERE ";
     private const string Key = "mailbox, uid, folder, number, created";
     private const string Links = "FROM thread_link WHERE hash = ANY ($2) AND mailbox + 0 = $1";
     private const string InFolders = "($2 = 1 OR folder + 0 = ANY ($3))";
 
-    // The lists of an IndexDelta. $2 is the limit, and $3 says where each begins.
-    private const string Messages = $"SELECT {FolderStore.MessageColumns}, folder FROM message WHERE mailbox = $1 ";
-    private const string Next = Messages + "AND number > $3 ORDER BY number LIMIT $2";
-    private const string Flagged = Messages + "AND changed > $3 ORDER BY changed LIMIT $2";
-
-    private const string NextIndexed =
-        Rows + "mailbox = $1 AND number > $3 AND gone = 0 AND body > 0 ORDER BY number LIMIT $2";
-
-    private const string Orphans =
-        Rows + "mailbox = $1 AND folder = $3 AND gone = 0 AND number > 0 ORDER BY received, body LIMIT $2";
-
-    private const string Removed =
-        $"SELECT {Columns}, t.modseq FROM (SELECT * FROM tombstone WHERE mailbox = $1 AND modseq > $3 "
-        + "ORDER BY modseq LIMIT $2) t LEFT JOIN email_row r ON r.mailbox = t.mailbox AND r.uid = t.uid "
-        + "AND r.folder = t.folder AND r.gone = 0";
-
     private const string ThreadOfBody =
         "(SELECT thread FROM email_row e WHERE e.body = m.body AND e.mailbox + 0 = $1 LIMIT 1)";
-
-    /// <summary>8 is \Deleted. The messages of an unfinished COPY are left out too.</summary>
-    private const string Emails =
-        $"SELECT {FolderStore.MessageColumns}, folder, {ThreadOfBody} FROM message m "
-        + "WHERE mailbox + 0 = $1 AND flags & 8 = 0 "
-        + "AND (NOT EXISTS (SELECT 1 FROM unfinished_copy WHERE mailbox = $1) OR uid < "
-        + $"(SELECT {VisibleFolder.UidNext} FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 AND f.id = m.folder)) ";
-
-    private const string EmailsOfThreads =
-        Emails + "AND body IN (SELECT body + 0 FROM email_row WHERE thread = ANY ($2) AND mailbox + 0 = $1)";
 
     /// <summary>It reads no message if the mailbox has never had the keyword $3.</summary>
     private const string MayHaveKeyword =
         $"EXISTS (SELECT 1 FROM {KeywordSql.All} WHERE lower(name) = $3) AND (more_keywords IS NOT NULL OR keywords & "
         + "(SELECT CAST(1 AS bigint) << max(id) FROM keyword WHERE mailbox = $1 AND lower(name) = $3) <> 0)";
-
-    /// <summary>$3 is \Seen and \Draft, and $4 is \Seen, which most messages have.</summary>
-    private const string MixedThreads =
-        Rows + "mailbox + 0 = $1 AND gone + 0 = 0 AND folder + 0 = ANY ($2) AND thread IN (SELECT thread + 0 "
-        + "FROM email_row a WHERE mailbox = $1 AND folder = ANY ($2) AND gone = 0 AND number > 0 AND flags & $3 <> $4 "
-        + "AND (SELECT count(*) FROM email_row b WHERE b.body = a.body AND b.thread + 0 = a.thread AND b.gone + 0 = 0 "
-        + "AND b.flags & $3 <> a.flags & $3) > 0)";
 
     /// <summary>A removed user gets no index, because the erasure may already have passed these tables.</summary>
     private const string InsertIndex =
@@ -80,12 +43,65 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         "DELETE FROM thread_link WHERE mailbox = $1 AND thread = ANY ($2) "
         + "AND NOT EXISTS (SELECT 1 FROM email_row r WHERE r.thread = thread_link.thread AND r.mailbox + 0 = $1)";
 
+    private static readonly SqlQuery<IndexedRow> Rows = SqlQuery.Select("FROM email_row r WHERE", DeclareRow);
+
+    private static readonly SqlQuery<EmailRow> Messages =
+        SqlQuery.Select("FROM message m WHERE mailbox = $1", DeclareMessage);
+
+    // The lists of an IndexDelta. $2 is the limit, and $3 says where each begins.
+    private static readonly SqlQuery<EmailRow> Next = Messages.Append("AND number > $3 ORDER BY number LIMIT $2");
+    private static readonly SqlQuery<EmailRow> Flagged = Messages.Append("AND changed > $3 ORDER BY changed LIMIT $2");
+
+    private static readonly SqlQuery<IndexedRow> NextIndexed =
+        Rows.Append("mailbox = $1 AND number > $3 AND gone = 0 AND body > 0 ORDER BY number LIMIT $2");
+
+    private static readonly SqlQuery<IndexedRow> Orphans =
+        Rows.Append("mailbox = $1 AND folder = $3 AND gone = 0 AND number > 0 ORDER BY received, body LIMIT $2");
+
+    private static readonly SqlQuery<(long, IndexedRow?)> Removed = SqlQuery.Select<(long, IndexedRow?)>(
+        """
+        FROM (SELECT * FROM tombstone WHERE mailbox = $1 AND modseq > $3 ORDER BY modseq LIMIT $2) t
+        LEFT JOIN email_row r ON r.mailbox = t.mailbox AND r.uid = t.uid AND r.folder = t.folder AND r.gone = 0
+        """,
+        static fields =>
+        {
+            var modSeq = fields.Number("t.modseq");
+            var isIndexed = fields.Flag("r.mailbox");
+            var indexed = DeclareRow(fields);
+            return row => (modSeq(row), isIndexed(row) ? indexed(row) : null);
+        });
+
     /// <summary>Repeats the five lists and their parameters, which saves a round trip.</summary>
-    private static readonly string s_related =
-        Rows + "mailbox + 0 = $1 AND thread IN (" + string.Join(
-            " UNION ",
-            ((string[])[Next, NextIndexed, Flagged, Removed, Orphans]).Select(static (list, index) =>
-                $"SELECT {ThreadOfBody} FROM ({SqlParameters.Shift(list, 3 * index)}) m")) + ")";
+    private static readonly SqlQuery<IndexedRow> Related = Rows.Append($"""
+        mailbox + 0 = $1 AND thread IN ({Threads(Next.Sql, NextIndexed.Sql, Flagged.Sql, Removed.Sql, Orphans.Sql)})
+        """);
+
+    /// <summary>8 is \Deleted. The messages of an unfinished COPY are left out too.</summary>
+    private static readonly SqlQuery<(long, EmailRow)> Emails = SqlQuery.Select<(long, EmailRow)>(
+        $"""
+        FROM message m WHERE mailbox + 0 = $1 AND flags & 8 = 0
+        AND (NOT EXISTS (SELECT 1 FROM unfinished_copy WHERE mailbox = $1) OR uid <
+            (SELECT {VisibleFolder.UidNext} FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 AND f.id = m.folder))
+        """,
+        static fields =>
+        {
+            var message = DeclareMessage(fields);
+            var thread = fields.NumberOrNull(ThreadOfBody);
+            return row => (thread(row) ?? 0, message(row));
+        });
+
+    private static readonly SqlQuery<(long Thread, EmailRow Row)> EmailsById = Emails.Append("AND body = ANY ($2)");
+
+    private static readonly SqlQuery<(long Thread, EmailRow Row)> EmailsOfThreads =
+        Emails.Append("AND body IN (SELECT body + 0 FROM email_row WHERE thread = ANY ($2) AND mailbox + 0 = $1)");
+
+    /// <summary>$3 is \Seen and \Draft, and $4 is \Seen, which most messages have.</summary>
+    private static readonly SqlQuery<IndexedRow> MixedThreads = Rows.Append("""
+        mailbox + 0 = $1 AND gone + 0 = 0 AND folder + 0 = ANY ($2) AND thread IN (SELECT thread + 0
+        FROM email_row a WHERE mailbox = $1 AND folder = ANY ($2) AND gone = 0 AND number > 0 AND flags & $3 <> $4
+        AND (SELECT count(*) FROM email_row b WHERE b.body = a.body AND b.thread + 0 = a.thread AND b.gone + 0 = 0
+            AND b.flags & $3 <> a.flags & $3) > 0)
+        """);
 
     public async ValueTask<AccountSnapshot?> ReadAsync(AccountId reader, MailboxId owner)
     {
@@ -102,16 +118,13 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         var deleted = head.Index.Folders.Where(static folder => folder.Rows > 0).Select(static folder => folder.Id)
             .Except(head.Folders.Folders.Select(static folder => folder.Id)).FirstOrDefault();
         var account = new AccountHeadLookup(reader, owner);
-        var (next, indexed) = (MessagesOf(Next, byNumber), RowsOf(NextIndexed, byNumber));
-        var flagged = MessagesOf(Flagged, byModSeq);
+        var next = Next.Lookup(byNumber);
+        var indexed = NextIndexed.Lookup(byNumber);
+        var flagged = Flagged.Lookup(byModSeq);
         object[] byFolder = [owner.Value, IndexDelta.RowsMax, (long)deleted.Value];
-        var orphans = RowsOf(Orphans, byFolder);
-        var related = RowsOf(s_related, [.. byNumber, .. byNumber, .. byModSeq, .. byModSeq, .. byFolder]);
-        var removed = new SqlLookup<(long, IndexedRow?)>(
-            Removed, static row => (row.Number(10), row.IsNull(0) ? null : ReadRow(row)), byModSeq)
-        {
-            Columns = "nnnnnnnnnnn",
-        };
+        var orphans = Orphans.Lookup(byFolder);
+        var related = Related.Lookup([.. byNumber, .. byNumber, .. byModSeq, .. byModSeq, .. byFolder]);
+        var removed = Removed.Lookup(byModSeq);
         await RunAsync(new CombinedLookup([.. account.Parts, next, flagged, indexed, orphans, removed, related]))
             .ConfigureAwait(false);
         return (account.Build(), new(next.Rows, indexed.Rows, flagged.Rows, removed.Rows, orphans.Rows, related.Rows));
@@ -122,7 +135,7 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
     {
         var links = new SqlLookup<(long, long)>(
             $"SELECT hash, thread {Links}", static row => (row.Number(0), row.Number(1)), owner.Value, keys);
-        var rows = RowsOf($"{Rows}mailbox + 0 = $1 AND thread IN (SELECT thread + 0 {Links})", owner.Value, keys);
+        var rows = RowsOf($"mailbox + 0 = $1 AND thread IN (SELECT thread + 0 {Links})", owner.Value, keys);
         await RunAsync(links, rows).ConfigureAwait(false);
         return (links.Rows.ToDictionary(), rows.Rows);
     }
@@ -185,16 +198,14 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         MailboxId owner, long[] ids, bool areThreads)
     {
         var keywords = FolderStore.KeywordsOf(owner);
-        var messages = new SqlLookup<(long Thread, EmailRow Row)>(
-            areThreads ? EmailsOfThreads : Emails + "AND body = ANY ($2)",
-            static row => (row.NumberOrNull(12) ?? 0, ReadMessage(row)), owner.Value, ids);
+        var messages = (areThreads ? EmailsOfThreads : EmailsById).Lookup(owner.Value, ids);
         await RunAsync(messages, keywords).ConfigureAwait(false);
         return messages.Rows.Where(static found => found.Thread != 0).Select(found =>
             (found.Thread, found.Row with { Keywords = found.Row.Message.AllKeywords.NamesIn(keywords.Rows) }));
     }
 
     public ValueTask<ImmutableArray<IndexedRow>> ListMixedAsync(MailboxId owner, long[] folders) => LookUpAsync(
-        MixedThreads, ReadRow, owner.Value, folders, (int)ThreadTally.ReadFlags, (int)MessageAttributes.Seen);
+        MixedThreads.Sql, Rows.Read, owner.Value, folders, (int)ThreadTally.ReadFlags, (int)MessageAttributes.Seen);
 
     public ValueTask<ImmutableArray<BodyId>> ListMarkedAsync(MailboxId owner, string keyword, int limit)
     {
@@ -212,9 +223,11 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
             : ("<", ">=", "DESC", page.Range.Before, page.Range.From);
         var source = page.Range.Folder is null ? "$4 = 0 AND created > 0" : "folder = $4 AND number > 0";
         return LookUpAsync(
-            $"{Rows}mailbox = $1 AND {InFolders} AND {source} AND gone = 0 AND (received, body) {beyond} ($5, $6) "
-            + $"AND received {within} $8 ORDER BY received {order}, body {order} LIMIT $7",
-            ReadRow, owner.Value, folders is null ? 1 : 0, folders ?? [], (long)(page.Range.Folder?.Value ?? 0),
+            $"""
+            {Rows.Sql} mailbox = $1 AND {InFolders} AND {source} AND gone = 0 AND (received, body) {beyond} ($5, $6)
+            AND received {within} $8 ORDER BY received {order}, body {order} LIMIT $7
+            """,
+            Rows.Read, owner.Value, folders is null ? 1 : 0, folders ?? [], (long)(page.Range.Folder?.Value ?? 0),
             page.After?.Received ?? start, page.After?.Body.Value ?? 0, page.Limit, end);
     }
 
@@ -223,7 +236,7 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
     {
         var (id, counted) = page.OfThreads ? ("thread", "AND (created > $4 OR gone + 0 > $4)") : ("body", "");
         var rows = RowsOf(
-            $"{Rows}mailbox + 0 = $1 AND {InFolders} AND {id} IN (SELECT DISTINCT {id} + 0 FROM email_row "
+            $"mailbox + 0 = $1 AND {InFolders} AND {id} IN (SELECT DISTINCT {id} + 0 FROM email_row "
             + $"WHERE mailbox = $1 AND changed > $4 AND flags >= 0 {counted} AND {InFolders} AND {id} + 0 > $5 "
             + "ORDER BY 1 LIMIT $6)",
             owner.Value, folders is null ? 1 : 0, folders ?? [], page.Since, page.After, page.Limit);
@@ -243,17 +256,37 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         index.GoneRows, MemoryMarshal.AsBytes(index.Folders.AsSpan()).ToArray(),
     ];
 
-    private static SqlLookup<EmailRow> MessagesOf(string sql, object[] values) =>
-        new(sql, ReadMessage, values) { Columns = "nnnnnnnnnntn" };
+    private static SqlLookup<IndexedRow> RowsOf(string condition, params object[] values) =>
+        Rows.Append(condition).Lookup(values);
 
-    private static SqlLookup<IndexedRow> RowsOf(string sql, params object[] values) =>
-        new(sql, ReadRow, values) { Columns = "nnnnnnnnnn" };
+    /// <summary>Selects the threads of the rows in these lists, each of which has three parameters.</summary>
+    private static string Threads(params string[] lists) => string.Join(
+        " UNION ",
+        lists.Select(static (list, index) => $"SELECT {ThreadOfBody} FROM ({SqlParameters.Shift(list, 3 * index)}) m"));
 
-    private static EmailRow ReadMessage(ISqlRow row) => new(new((int)row.Number(11)), FolderStore.Read(row), []);
+    private static Func<ISqlRow, EmailRow> DeclareMessage(SqlFields fields)
+    {
+        var message = FolderFields.Message(fields);
+        var folder = fields.Number("m.folder");
+        return row => new(new((int)folder(row)), message(row), []);
+    }
 
-    private static IndexedRow ReadRow(ISqlRow row) => new(
-        row.Number(0), new((int)row.Number(1)), new((uint)row.Number(2)), new(row.Number(3)), row.Number(4),
-        row.Number(5), (MessageAttributes)row.Number(6), row.Number(7), row.Number(8), row.Number(9));
+    private static Func<ISqlRow, IndexedRow> DeclareRow(SqlFields fields)
+    {
+        var number = fields.Number("r.number");
+        var folder = fields.Number("r.folder");
+        var uid = fields.Number("r.uid");
+        var body = fields.Number("r.body");
+        var thread = fields.Number("r.thread");
+        var received = fields.Number("r.received");
+        var flags = fields.Number("r.flags");
+        var created = fields.Number("r.created");
+        var changed = fields.Number("r.changed");
+        var gone = fields.Number("r.gone");
+        return row => new(
+            number(row), new((int)folder(row)), new((uint)uid(row)), new(body(row)), thread(row), received(row),
+            (MessageAttributes)flags(row), created(row), changed(row), gone(row));
+    }
 
     private ValueTask<ImmutableArray<T>> LookUpAsync<T>(string sql, Func<ISqlRow, T> read, params object[] values) =>
         engine.ReadByIndexAsync(session => session.LookUpAsync(sql, read, values), CancellationToken.None);

@@ -16,11 +16,16 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
     /// <summary>Bounds what the other users of a tenant can make one reader load.</summary>
     public const int ReceivedMax = 50_000;
 
-    public const string Received =
-        $"SELECT s.mailbox, {ShareSql.OwnerAddress}, {ShareSql.OwnerState}, s.kind, s.name, s.rights "
-        + $"FROM {ShareSql.GrantsThenOwners} WHERE {ShareSql.CountsForReader} ";
+    public static readonly SqlQuery<ReceivedShare> Received =
+        SqlQuery.Select($"FROM {ShareSql.GrantsThenOwners} WHERE {ShareSql.CountsForReader}", DeclareReceived);
 
-    private const string OfKinds = Received + "AND s.kind = ANY ($2) ";
+    private static readonly SqlQuery<ReceivedShare> OfKinds = Received.Append("AND s.kind = ANY ($2) LIMIT $3");
+
+    private static readonly SqlQuery<ReceivedShare> OfKindsAndOwner =
+        Received.Append("AND s.kind = ANY ($2) AND s.mailbox = $4 LIMIT $3");
+
+    private static readonly SqlQuery<ReceivedShare> OfPart =
+        Received.Append("AND s.mailbox = $2 AND (s.kind = 1 OR (s.kind = $3 AND s.name = $4))");
 
     private const string Grants =
         $"SELECT s.kind, s.name, s.grantee, {ShareSql.Identifier}, s.rights FROM share s "
@@ -39,8 +44,8 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
         object[] values = [reader.Value, kinds.Select(static kind => (long)kind).ToArray(), ReceivedMax];
         var rows = await engine.ReadAsync(
             session => owner is { } one
-                ? session.ListAsync(OfKinds + "AND s.mailbox = $4 LIMIT $3", ReadReceived, [.. values, one.Value])
-                : session.ListAsync(OfKinds + "LIMIT $3", ReadReceived, values),
+                ? session.ListAsync(OfKindsAndOwner, [.. values, one.Value])
+                : session.ListAsync(OfKinds, values),
             CancellationToken.None).ConfigureAwait(false);
         Dictionary<(MailboxId, SharedPart), ReceivedShare> united = new(rows.Length);
         foreach (var row in rows)
@@ -54,9 +59,7 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
 
     public async ValueTask<ReceivedShare?> FindReceivedAsync(AccountId reader, MailboxId owner, SharedPart part) =>
         await engine.ReadAsync(
-            session => session.ListAsync(
-                Received + "AND s.mailbox = $2 AND (s.kind = 1 OR (s.kind = $3 AND s.name = $4))", ReadReceived,
-                reader.Value, owner.Value, (long)part.Kind, part.Name),
+            session => session.ListAsync(OfPart, reader.Value, owner.Value, (long)part.Kind, part.Name),
             CancellationToken.None).ConfigureAwait(false) is [_, ..] rows ? Unite(rows) with { Part = part } : null;
 
     public async ValueTask<ImmutableArray<Grant>> ListGrantsAsync(MailboxId owner, SharedPart? part)
@@ -133,9 +136,18 @@ internal sealed class ShareStore(ISqlEngine engine) : IShareStore
     public static ReceivedShare Unite(IEnumerable<ReceivedShare> shares) =>
         shares.Aggregate(static (all, next) => all with { Rights = all.Rights | next.Rights });
 
-    public static ReceivedShare ReadReceived(ISqlRow row) => new(
-        new MailboxId(row.Number(0)), row.Text(1), new(row.Number(2)), new((ShareKind)row.Number(3), row.Text(4)),
-        (AccessRights)row.Number(5));
+    public static Func<ISqlRow, ReceivedShare> DeclareReceived(SqlFields fields)
+    {
+        var owner = fields.Number("s.mailbox");
+        var address = fields.Text(ShareSql.OwnerAddress);
+        var state = fields.Number(ShareSql.OwnerState);
+        var kind = fields.Number("s.kind");
+        var name = fields.Text("s.name");
+        var rights = fields.Number("s.rights");
+        return row => new(
+            new MailboxId(owner(row)), address(row), new(state(row)), new((ShareKind)kind(row), name(row)),
+            (AccessRights)rights(row));
+    }
 
     private static Grant? ReadGrant(ISqlRow row) => row.IsNull(3) ? null : new(
         new((ShareKind)row.Number(0), row.Text(1)), new(row.Number(2)), row.Text(3), (AccessRights)row.Number(4));

@@ -8,19 +8,16 @@ namespace MailCluster.Storage.Stores.Sharing;
 
 internal sealed class SharedFolderStore(ISqlEngine engine) : ISharedFolderStore
 {
-    /// <summary>
-    /// The grants are not joined in SQL, because PostgreSQL would read all folders of an owner once for each grant.
-    /// </summary>
-    private const string Folders =
-        $"SELECT {FolderStore.FolderColumns}, f.mailbox FROM {VisibleFolder.Tables} "
-        + "WHERE f.mailbox = ANY ($1) AND (f.mailbox = ANY ($2) OR f.name = ANY (SELECT unnest($3))) LIMIT $4";
-
     /// <summary>The query also finds folders that only have the name of one that another owner shares.</summary>
     private const int RowsMax = 20 * ShareStore.ReceivedMax;
 
-    private const string OfFolder =
-        ShareStore.Received + "AND s.mailbox = $2 AND EXISTS (SELECT 1 FROM folder WHERE mailbox = $2 AND id = $3) AND "
-        + "(s.kind = 1 OR (s.kind = 2 AND s.name = (SELECT name FROM folder WHERE mailbox = $2 AND id = $3)))";
+    private static readonly SqlQuery<(long, FolderRow)> Folders = ListFolders(withCounts: false);
+    private static readonly SqlQuery<(long, FolderRow)> CountedFolders = ListFolders(withCounts: true);
+
+    private static readonly SqlQuery<ReceivedShare> OfFolder = ShareStore.Received.Append("""
+        AND s.mailbox = $2 AND EXISTS (SELECT 1 FROM folder WHERE mailbox = $2 AND id = $3)
+        AND (s.kind = 1 OR (s.kind = 2 AND s.name = (SELECT name FROM folder WHERE mailbox = $2 AND id = $3)))
+        """);
 
     public ValueTask<ImmutableArray<SharedFolder>> ListAsync(
         AccountId reader, IReadOnlyList<ReceivedShare> shares, bool withCounts) =>
@@ -30,11 +27,12 @@ internal sealed class SharedFolderStore(ISqlEngine engine) : ISharedFolderStore
                 "SELECT mailbox, folder FROM unsubscribed_share WHERE account = $1",
                 static row => (row.Number(0), row.Number(1)), reader.Value).ConfigureAwait(false)).ToHashSet();
             var granted = shares.Select(static share => (share.Owner.Value, share.Part.Name)).ToHashSet();
+            var query = withCounts ? CountedFolders : Folders;
             var rows = await session.ListAsync(
-                Folders,
+                query.Sql,
                 row =>
                 {
-                    var (owner, folder) = (row.Number(12), FolderStore.ReadFolder(row, withCounts));
+                    var (owner, folder) = query.Read(row);
                     return granted.Contains((owner, folder.Name)) || granted.Contains((owner, ""))
                         ? new SharedFolder(new(owner), folder, !unsubscribed.Contains((owner, folder.Id.Value)))
                         : null;
@@ -47,8 +45,7 @@ internal sealed class SharedFolderStore(ISqlEngine engine) : ISharedFolderStore
 
     public async ValueTask<ReceivedShare?> FindReceivedAsync(AccountId reader, MailboxId owner, FolderId folder) =>
         await engine.ReadAsync(
-            session => session.ListAsync(
-                OfFolder, ShareStore.ReadReceived, reader.Value, owner.Value, (long)folder.Value),
+            session => session.ListAsync(OfFolder, reader.Value, owner.Value, (long)folder.Value),
             CancellationToken.None).ConfigureAwait(false) is [_, ..] rows ? ShareStore.Unite(rows) : null;
 
     public async ValueTask SubscribeAsync(AccountId reader, MailboxId owner, FolderId folder, bool isSubscribed) =>
@@ -86,4 +83,19 @@ internal sealed class SharedFolderStore(ISqlEngine engine) : ISharedFolderStore
 
     private static long[] OwnersOf(IEnumerable<ReceivedShare> shares) =>
         [.. shares.Select(static share => share.Owner.Value).Distinct()];
+
+    /// <summary>
+    /// The grants are not joined in SQL, because PostgreSQL would read all folders of an owner once for each grant.
+    /// </summary>
+    private static SqlQuery<(long, FolderRow)> ListFolders(bool withCounts) => SqlQuery.Select<(long, FolderRow)>(
+        $"""
+        FROM {VisibleFolder.Tables}
+        WHERE f.mailbox = ANY ($1) AND (f.mailbox = ANY ($2) OR f.name = ANY (SELECT unnest($3))) LIMIT $4
+        """,
+        fields =>
+        {
+            var owner = fields.Number("f.mailbox");
+            var folder = FolderFields.Folder(fields, withCounts);
+            return row => (owner(row), folder(row));
+        });
 }

@@ -9,12 +9,17 @@ namespace MailCluster.Storage.Stores.SingleSignOn;
 /// <summary>Stores the login providers. Their client secrets are encrypted with the data key.</summary>
 internal sealed class LoginProviderStore(ISqlEngine engine, SecretProtector secrets)
 {
-    private const string Find =
-        "SELECT p.issuer, p.client_id, p.audience, p.mail_client_id, p.mail_scope, p.address_claim, p.subject_claim, "
-        + "p.is_required, t.name, p.client_secret, p.other_issuers, p.other_audiences, p.allowed_clients, "
-        + "p.access_subject_claim, p.always_introspects, p.trusts_unverified "
-        + "FROM login_provider p LEFT JOIN tenant t ON t.id = p.tenant "
-        + "WHERE p.tenant = $1 AND (p.tenant = 0 OR t.id IS NOT NULL)";
+    private static readonly SqlQuery<(LoginProvider, byte[]?)> Find = SqlQuery.Select<(LoginProvider, byte[]?)>(
+        """
+        FROM login_provider p LEFT JOIN tenant t ON t.id = p.tenant
+        WHERE p.tenant = $1 AND (p.tenant = 0 OR t.id IS NOT NULL)
+        """,
+        static fields =>
+        {
+            var provider = DeclareProvider(fields);
+            var secret = fields.OctetsOrNull("p.client_secret");
+            return row => (provider(row), secret(row));
+        });
 
     private const string Insert =
         "INSERT INTO login_provider (tenant, issuer, client_id, audience, mail_client_id, mail_scope, address_claim, "
@@ -93,25 +98,41 @@ internal sealed class LoginProviderStore(ISqlEngine engine, SecretProtector secr
     }
 
     private static ValueTask<ImmutableArray<(LoginProvider Provider, byte[]? Secret)>> ReadAsync(
-        ISqlSession session, TenantId? tenant) => session.ListAsync(
-        Find,
-        row => (
-            new LoginProvider(tenant, row.Text(0), row.Text(1))
-            {
-                Audience = row.TextOrNull(2),
-                MailClientId = row.TextOrNull(3),
-                MailScope = row.TextOrNull(4),
-                AddressClaim = row.TextOrNull(5),
-                SubjectClaim = row.Text(6),
-                IsRequired = row.Number(7) != 0,
-                TenantName = row.TextOrNull(8),
-                OtherIssuers = new(row.TextOrNull(10)),
-                OtherAudiences = new(row.TextOrNull(11)),
-                AllowedClients = new(row.TextOrNull(12)),
-                AccessSubjectClaim = row.TextOrNull(13),
-                AlwaysIntrospects = row.Number(14) != 0,
-                TrustsUnverified = row.Number(15) != 0,
-            },
-            row.IsNull(9) ? null : row.Octets(9)),
-        tenant?.Value ?? 0);
+        ISqlSession session, TenantId? tenant) => session.ListAsync(Find, tenant?.Value ?? 0);
+
+    private static Func<ISqlRow, LoginProvider> DeclareProvider(SqlFields fields)
+    {
+        var tenant = fields.Number("p.tenant");
+        var issuer = fields.Text("p.issuer");
+        var clientId = fields.Text("p.client_id");
+        var audience = fields.TextOrNull("p.audience");
+        var mailClientId = fields.TextOrNull("p.mail_client_id");
+        var mailScope = fields.TextOrNull("p.mail_scope");
+        var addressClaim = fields.TextOrNull("p.address_claim");
+        var subjectClaim = fields.Text("p.subject_claim");
+        var isRequired = fields.Flag("p.is_required");
+        var tenantName = fields.TextOrNull("t.name");
+        var otherIssuers = fields.TextOrNull("p.other_issuers");
+        var otherAudiences = fields.TextOrNull("p.other_audiences");
+        var allowedClients = fields.TextOrNull("p.allowed_clients");
+        var accessSubjectClaim = fields.TextOrNull("p.access_subject_claim");
+        var alwaysIntrospects = fields.Flag("p.always_introspects");
+        var trustsUnverified = fields.Flag("p.trusts_unverified");
+        return row => new(tenant(row) == 0 ? null : new TenantId(tenant(row)), issuer(row), clientId(row))
+        {
+            Audience = audience(row),
+            MailClientId = mailClientId(row),
+            MailScope = mailScope(row),
+            AddressClaim = addressClaim(row),
+            SubjectClaim = subjectClaim(row),
+            IsRequired = isRequired(row),
+            TenantName = tenantName(row),
+            OtherIssuers = new(otherIssuers(row)),
+            OtherAudiences = new(otherAudiences(row)),
+            AllowedClients = new(allowedClients(row)),
+            AccessSubjectClaim = accessSubjectClaim(row),
+            AlwaysIntrospects = alwaysIntrospects(row),
+            TrustsUnverified = trustsUnverified(row),
+        };
+    }
 }
