@@ -38,7 +38,7 @@ public sealed partial class SqlFieldTests
 
     [GeneratedRegex(
         @"(\.((Number|Text|Time)(OrNull)?|Octets|Long|Blob|Is(DB)?Null)\(|\b(rows?|reader)\.Get\w+(<[^>]+>)?\("
-        + @"|\((row|CredentialColumn\.\w+), )[1-9][0-9]+[,)]")]
+        + @"|\(row, |\.(Text|Bytes)\(CredentialColumn\.\w+, )[1-9][0-9]+[,)]")]
     private static partial Regex HighColumn();
 
     [GeneratedRegex(@"""[ntb]{2,}""|\bSqlType\.\w+")]

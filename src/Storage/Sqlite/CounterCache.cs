@@ -8,15 +8,15 @@ internal sealed class CounterCache(Database database, int tombstonesPerMailbox)
 {
     private const int MailboxesMax = 16_384;
 
+    /// <summary>Selects one row per folder. Each is added to the counters of the earlier rows.</summary>
+    private static readonly (string Sql, Func<ISqlRow, MailboxCounters?, MailboxCounters> Add) Load = DeclareLoad();
+
     private readonly Dictionary<long, MailboxCounters> _mailboxes = [];
     private readonly List<FolderCounters> _dirtyFolders = [];
     private readonly List<MailboxCounters> _dirtyMailboxes = [];
     private readonly List<(long Mailbox, long Octets)> _written = [];
     private readonly List<long> _resized = [];
-    private readonly Statement _load = database.Get(
-        "SELECT m.last_number, m.modseq, m.tombstones, m.tombstone_floor, f.id, f.uid_next, f.highest_modseq, "
-            + "f.last_number, f.octets, f.oldest, m.is_warned, m.collection_octets "
-        + "FROM mailbox m LEFT JOIN folder f ON f.mailbox = m.id WHERE m.id = ?");
+    private readonly Statement _load = database.Get(Load.Sql);
 
     private readonly Statement _writeFolder = database.Get(
         "UPDATE folder SET uid_next = ?, highest_modseq = ?, last_number = ?, octets = ?, oldest = ? "
@@ -42,21 +42,10 @@ internal sealed class CounterCache(Database database, int tombstonesPerMailbox)
 
         _load.Bind(1, mailbox);
         MailboxCounters? counters = null;
+        var row = new SqliteRow(_load);
         while (_load.Step())
         {
-            counters ??= new MailboxCounters(mailbox)
-            {
-                LastNumber = _load.Long(0),
-                ModSeq = _load.Long(1),
-                Tombstones = _load.Long(2),
-                TombstoneFloor = _load.Long(3),
-                IsWarned = _load.Long(10) != 0,
-                CollectionOctets = _load.Long(11),
-            };
-            if (!_load.IsNull(4))
-            {
-                AddFolder(counters);
-            }
+            counters = Load.Add(row, counters);
         }
 
         _load.Reset();
@@ -156,19 +145,59 @@ internal sealed class CounterCache(Database database, int tombstonesPerMailbox)
         _dirtyMailboxes.Clear();
     }
 
-    private void AddFolder(MailboxCounters counters)
+    private static (string, Func<ISqlRow, MailboxCounters?, MailboxCounters>) DeclareLoad()
     {
-        var folder = new FolderCounters(counters, (int)_load.Long(4))
+        var fields = new SqlFields();
+        var mailbox = DeclareMailbox(fields);
+        var id = fields.NumberOrNull("f.id");
+        var uidNext = fields.Number("f.uid_next");
+        var highestModSeq = fields.Number("f.highest_modseq");
+        var lastNumber = fields.Number("f.last_number");
+        var octets = fields.Number("f.octets");
+        var oldest = fields.Number("f.oldest");
+        var list = fields.Complete().Sql;
+        return ($"SELECT {list} FROM mailbox m LEFT JOIN folder f ON f.mailbox = m.id WHERE m.id = ?", Add);
+
+        MailboxCounters Add(ISqlRow row, MailboxCounters? counters)
         {
-            UidNext = _load.Long(5),
-            HighestModSeq = _load.Long(6),
-            LastNumber = _load.Long(7),
-            Octets = _load.Long(8),
-            Oldest = _load.Long(9),
+            counters ??= mailbox(row);
+            if (id(row) is { } number)
+            {
+                var folder = new FolderCounters(counters, (int)number)
+                {
+                    UidNext = uidNext(row),
+                    HighestModSeq = highestModSeq(row),
+                    LastNumber = lastNumber(row),
+                    Octets = octets(row),
+                    Oldest = oldest(row),
+                };
+                counters.Add(folder);
+                counters.LastNumber = Math.Max(counters.LastNumber, folder.LastNumber);
+                counters.ModSeq = Math.Max(counters.ModSeq, folder.HighestModSeq);
+            }
+
+            return counters;
+        }
+    }
+
+    private static Func<ISqlRow, MailboxCounters> DeclareMailbox(SqlFields fields)
+    {
+        var id = fields.Number("m.id");
+        var lastNumber = fields.Number("m.last_number");
+        var modSeq = fields.Number("m.modseq");
+        var tombstones = fields.Number("m.tombstones");
+        var floor = fields.Number("m.tombstone_floor");
+        var isWarned = fields.Flag("m.is_warned");
+        var collectionOctets = fields.Number("m.collection_octets");
+        return row => new(id(row))
+        {
+            LastNumber = lastNumber(row),
+            ModSeq = modSeq(row),
+            Tombstones = tombstones(row),
+            TombstoneFloor = floor(row),
+            IsWarned = isWarned(row),
+            CollectionOctets = collectionOctets(row),
         };
-        counters.Add(folder);
-        counters.LastNumber = Math.Max(counters.LastNumber, folder.LastNumber);
-        counters.ModSeq = Math.Max(counters.ModSeq, folder.HighestModSeq);
     }
 
     private void TrimTombstones(MailboxCounters mailbox)
