@@ -17,6 +17,16 @@ internal static class LooseObjects
     /// <summary>Changes one row if the name $1 may still be used.</summary>
     public const string Take = "DELETE FROM loose_object WHERE name = $1 AND state = 0";
 
+    private const string DeleteFrames = """
+        DELETE FROM sealed_frame WHERE (name, sequence) IN
+        (SELECT name, sequence FROM sealed_frame WHERE name = ANY ($1) ORDER BY name, sequence LIMIT $2)
+        """;
+
+    private const string ForgetEmptied = """
+        DELETE FROM loose_object WHERE name = ANY ($1)
+        AND (SELECT min(sequence) FROM sealed_frame f WHERE f.name = loose_object.name) IS NULL
+        """;
+
     private const long RowsPerBatch = 256;
 
     /// <summary>A write that has not been committed after this time is given up.</summary>
@@ -36,22 +46,15 @@ internal static class LooseObjects
     /// <summary>Deletes one batch of released frames from the database. Returns true if there may be more.</summary>
     public static async ValueTask<bool> DeleteFramesAsync(ISqlSession session)
     {
-        var room = RowsPerBatch;
-        foreach (var name in await ListAsync(session, 2, long.MaxValue).ConfigureAwait(false))
+        string[] names = [.. await ListAsync(session, 2, long.MaxValue).ConfigureAwait(false)];
+        if (names.Length == 0)
         {
-            room -= await session.RunAsync(
-                "DELETE FROM sealed_frame WHERE name = $1 AND sequence IN "
-                + "(SELECT sequence FROM sealed_frame WHERE name = $1 ORDER BY sequence LIMIT $2)",
-                name, room).ConfigureAwait(false);
-            if (room == 0)
-            {
-                return true;
-            }
-
-            _ = await ForgetAsync(session, [name]).ConfigureAwait(false);
+            return false;
         }
 
-        return room < RowsPerBatch;
+        _ = await session.RunAsync(DeleteFrames, names, RowsPerBatch).ConfigureAwait(false);
+        _ = await session.RunAsync(ForgetEmptied, [names]).ConfigureAwait(false);
+        return true;
     }
 
     /// <summary>Lists the objects that were released before this time.</summary>

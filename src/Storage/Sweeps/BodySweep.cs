@@ -25,6 +25,20 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
         "DELETE FROM indexed_text WHERE body = $1 "
         + "AND mailbox NOT IN (SELECT abs(mailbox) FROM message WHERE body = $1)";
 
+    private const string DeleteChunksOfSet = """
+        DELETE FROM body_chunk WHERE (body, sequence) IN
+        (SELECT body, sequence FROM body_chunk WHERE body = ANY ($1) ORDER BY body, sequence DESC LIMIT $2)
+        """;
+
+    // With min(), each body costs one index seek under any plan.
+    private const string WithoutChunks =
+        "SELECT id FROM unnest($1) id WHERE (SELECT min(sequence) FROM body_chunk WHERE body = id) IS NULL";
+
+    private const string DeleteChunksOfRange = """
+        DELETE FROM body_chunk WHERE id IN
+        (SELECT id FROM body_chunk WHERE id >= $1 AND id < $2 ORDER BY id DESC LIMIT $3)
+        """;
+
     private bool IsSqlite => bodies.Rows.IsSqlite;
 
     /// <summary>SQLite has a single writer, so mail waits for these transactions.</summary>
@@ -47,9 +61,10 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
             due = [.. due.Except(read.Select(static one => one.Body))];
         }
 
-        foreach (var body in IsSqlite ? due : [])
+        if (IsSqlite)
         {
-            _ = await session.RunAsync(ForgetTexts, body).ConfigureAwait(false);
+            _ = await session.RunEachAsync(ForgetTexts, due.Select(static object?[] (body) => [body]))
+                .ConfigureAwait(false);
         }
 
         // A commit that adds a reference to a body locks the body's row. References are looked for in a later
@@ -107,10 +122,19 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
     /// </summary>
     private async ValueTask<long[]> DeleteChunksAsync(ISqlSession session, long[] ids)
     {
+        if (!IsSqlite)
+        {
+            _ = await session.RunAsync(DeleteChunksOfSet, ids, ChunksPerBatch).ConfigureAwait(false);
+            return [.. await session.NumbersAsync(WithoutChunks, ids).ConfigureAwait(false)];
+        }
+
+        // SQLite has no round trips, and the chunks of a body are a range of ids.
         var room = ChunksPerBatch;
         foreach (var (index, body) in ids.Index())
         {
-            room -= await DeleteLastChunksAsync(session, body, room).ConfigureAwait(false);
+            var first = body << UnitWriter.ChunkShift;
+            var end = (body + 1) << UnitWriter.ChunkShift;
+            room -= await session.RunAsync(DeleteChunksOfRange, first, end, room).ConfigureAwait(false);
             if (room == 0)
             {
                 return ids[..index];
@@ -119,16 +143,6 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
 
         return ids;
     }
-
-    private ValueTask<int> DeleteLastChunksAsync(ISqlSession session, long body, int limit) => IsSqlite
-        ? session.RunAsync(
-            "DELETE FROM body_chunk WHERE id IN "
-            + "(SELECT id FROM body_chunk WHERE id >= $1 AND id < $2 ORDER BY id DESC LIMIT $3)",
-            body << UnitWriter.ChunkShift, (body + 1) << UnitWriter.ChunkShift, limit)
-        : session.RunAsync(
-            "DELETE FROM body_chunk WHERE body = $1 AND sequence IN "
-            + "(SELECT sequence FROM body_chunk WHERE body = $1 ORDER BY sequence DESC LIMIT $2)",
-            body, limit);
 
     private long Before(TimeSpan age) => (time.GetUtcNow() - age).ToUnixTimeMilliseconds();
 }
