@@ -20,6 +20,12 @@ internal static class ManagementServices
         services.AddSingleton<SessionRebalancer>().AddJobs<SessionRebalancer>(static sessions => sessions.CreateJobs());
         services.AddKeyedSingleton<INodeAnswerer>(
             SessionRebalancer.Kind, static (provider, _) => provider.GetRequiredService<SessionRebalancer>());
+        if (options.Store.Kind == StoreKind.PostgreSql)
+        {
+            services.AddSingleton<NodeReporter>()
+                .AddJobs<NodeReporter>(reporter => [reporter.CreateJob(options.Cluster.RebalanceInterval)]);
+        }
+
         services.AddSingleton(_ => new RoutedTenants(RoutedTenantsOf(options)));
         services.AddSingleton<RunningSettings>().AddSingleton<ConfigurationReload>()
             .AddSingleton<IConfigurationReload>(static provider => provider.GetRequiredService<ConfigurationReload>());

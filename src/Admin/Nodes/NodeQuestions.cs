@@ -20,7 +20,8 @@ internal sealed record NodeAnswers(IReadOnlyList<(string Node, string Text)> Ans
 
 /// <summary>
 /// Asks every node about state that only its memory holds, such as open connections. The question travels through the
-/// database (decision 51), and nothing is written or polled between questions.
+/// database (decision 51), and nothing is written or polled between questions. Every node sends a notification for
+/// each question, so periodic work must use a <see cref="Storage.Postgres.Cluster.NodeReport"/> instead.
 /// </summary>
 internal sealed partial class NodeQuestions : IDisposable
 {

@@ -1,6 +1,7 @@
 using System.Globalization;
 using MailCluster.Actors.Jobs;
 using MailCluster.Admin.Nodes;
+using MailCluster.Cluster;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Observability;
@@ -11,11 +12,11 @@ namespace MailCluster.Frontend.Edge;
 
 /// <summary>
 /// Compares this node's IMAP sessions with those of the others, and closes the idle ones that
-/// <see cref="SessionBalance"/> asks for. A node that does not answer is left out.
+/// <see cref="SessionBalance"/> asks for. A node that has not reported is left out.
 /// </summary>
 internal sealed class SessionRebalancer(
     IdleClock clock, NodeQuestions questions, NodeStatus status, MailClusterOptions options,
-    ILogger<SessionRebalancer> log) : INodeAnswerer
+    ILogger<SessionRebalancer> log, ClusterNode? cluster = null) : INodeAnswerer
 {
     public const string Kind = "session-count";
 
@@ -29,7 +30,7 @@ internal sealed class SessionRebalancer(
     private readonly TimeSpan _interval = options.Cluster.RebalanceInterval;
 
     /// <summary>The scope makes the job run when a node has joined, because shards move then.</summary>
-    public IEnumerable<Job> CreateJobs() => options.Store.Kind == StoreKind.Sqlite || _interval == TimeSpan.Zero ? [] :
+    public IEnumerable<Job> CreateJobs() => cluster is null || _interval == TimeSpan.Zero ? [] :
     [
         new("session-rebalancing", JobScope.Shard, QuietIntervals * _interval, (_, stop) => RunAsync(stop))
         {
@@ -37,9 +38,25 @@ internal sealed class SessionRebalancer(
         },
     ];
 
-    /// <summary>Returns the number of sessions, or an empty text if this node should get no more.</summary>
-    public string Answer(string argument) => status is { Reasons: [], Shortages: [] }
-        ? clock.LongLivedSessions().Count().ToString(CultureInfo.InvariantCulture) : "";
+    /// <summary>Returns the number of sessions, or null if this node should get no more.</summary>
+    public int? CountSessions() => status is { Reasons: [], Shortages: [] } ? clock.LongLivedSessions().Count() : null;
+
+    /// <summary>The question is asked only while a node of 0.8.0 runs.</summary>
+    public string Answer(string argument) => CountSessions()?.ToString(CultureInfo.InvariantCulture) ?? "";
+
+    private async Task<Dictionary<string, int>> CountOthersAsync(CancellationToken cancellationToken)
+    {
+        var nodes = await cluster!.Mail.Reports.ListOthersAsync(cancellationToken);
+        if (!nodes.Any(static node => node.IsOld))
+        {
+            return nodes.Where(static node => node is { State: NodeState.Up, Report.Sessions: not null })
+                .ToDictionary(static node => node.Name, static node => node.Report!.Sessions!.Value);
+        }
+
+        var asked = await questions.AskAsync(Kind, "imap", cancellationToken);
+        return asked.Answers.Where(answer => answer.Node != options.Node.Name && answer.Text.Length > 0).ToDictionary(
+            static answer => answer.Node, static answer => int.Parse(answer.Text, CultureInfo.InvariantCulture));
+    }
 
     private async Task<JobStep> RunAsync(CancellationToken cancellationToken)
     {
@@ -48,9 +65,7 @@ internal sealed class SessionRebalancer(
             return JobStep.Done;
         }
 
-        var others = (await questions.AskAsync(Kind, "imap", cancellationToken)).Answers
-            .Where(answer => answer.Node != options.Node.Name && answer.Text.Length > 0).ToDictionary(
-                static answer => answer.Node, static answer => int.Parse(answer.Text, CultureInfo.InvariantCulture));
+        var others = await CountOthersAsync(cancellationToken);
         var sessions = clock.LongLivedSessions().ToList();
         var idle = sessions.FindAll(static session => session.IdleMilliseconds >= SessionActor.IdleGraceMilliseconds);
         var wasActive = _balance.IsActive;

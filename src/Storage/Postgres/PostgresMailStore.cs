@@ -96,6 +96,8 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
 
     internal QuestionChannel Questions { get; private set; } = null!;
 
+    internal Cluster.NodeReports Reports { get; private set; } = null!;
+
     public string? Fault => _availability.Fault;
 
     public bool IsAway => _availability.IsUnavailable;
@@ -303,6 +305,7 @@ public sealed class PostgresMailStore : IMailStore, IFenceTaker
         StsPolicies = new StsPolicyStore(engine);
         Engine = engine;
         Questions = new QuestionChannel(pool, feed);
+        Reports = new(pool, () => _node);
         AutoReplies = new AutoReplyStore(engine);
         Trace = new TraceStore(engine, spool.ListOfAsync);
         await feed.StartAsync().ConfigureAwait(false);
