@@ -1,5 +1,4 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Stores;
