@@ -27,6 +27,9 @@ internal sealed record EmailRange(FolderId? Folder = null, long From = long.MinV
 /// <param name="After">The last row of the previous page.</param>
 internal readonly record struct ArrivalPage(EmailRange Range, bool IsAscending, IndexedRow? After, int Limit);
 
+/// <summary>The result of a read, and the mailbox's highest MODSEQ right after it.</summary>
+internal readonly record struct IndexRead<T>(T Value, ModSeq ModSeq);
+
 /// <summary>Stores the JMAP indexes of mailboxes. It checks no rights. Each read is one round trip.</summary>
 /// <remarks>The methods throw <see cref="Storage.StoreUnavailableException"/>.</remarks>
 internal interface IEmailIndexStore
@@ -49,20 +52,20 @@ internal interface IEmailIndexStore
     Task<EmailIndex?> PruneAsync(MailboxId owner, EmailIndex index);
 
     /// <summary>Returns the current messages of indexed bodies or of threads, except those with \Deleted.</summary>
-    ValueTask<IEnumerable<(long Thread, EmailRow Row)>> FindAsync(MailboxId owner, long[] ids, bool areThreads);
+    ValueTask<IndexRead<List<(long Thread, EmailRow Row)>>> FindAsync(MailboxId owner, long[] ids, bool areThreads);
 
     /// <summary>Returns these folders' rows of the threads in which copies differ in \Seen or \Draft.</summary>
     ValueTask<ImmutableArray<IndexedRow>> ListMixedAsync(MailboxId owner, long[] folders);
 
     /// <summary>Lists the messages that may have a lowercase keyword. For $seen, it lists those without it.</summary>
-    ValueTask<ImmutableArray<BodyId>> ListMarkedAsync(MailboxId owner, string keyword, int limit);
+    ValueTask<IndexRead<ImmutableArray<BodyId>>> ListMarkedAsync(MailboxId owner, string keyword, int limit);
 
     /// <param name="folders">Only the rows in these folders count. Null for all.</param>
-    ValueTask<ImmutableArray<IndexedRow>> ListAsync(MailboxId owner, long[]? folders, ArrivalPage page);
+    ValueTask<IndexRead<ImmutableArray<IndexedRow>>> ListAsync(MailboxId owner, long[]? folders, ArrivalPage page);
 
     /// <summary>Returns all rows of the page's Emails or threads, including those that are gone.</summary>
     /// <remarks>The folders are read afterwards, so their floors show whether rows were pruned meanwhile.</remarks>
-    ValueTask<(ImmutableArray<IndexedRow> Rows, IndexedFolder[] Folders)> ListAsync(
+    ValueTask<IndexRead<(ImmutableArray<IndexedRow> Rows, IndexedFolder[] Folders)>> ListAsync(
         MailboxId owner, long[]? folders, ChangePage page);
 }
 

@@ -12,15 +12,9 @@ namespace MailCluster.Actors.Sharing;
 /// </summary>
 internal sealed class MailAccount
 {
-    /// <summary>Emails are remembered for the later calls of the request, up to this number.</summary>
-    private const int FoundMax = 4096;
-
-    private const int MarkedMax = 1024;
-
     private readonly IEmailIndexStore _store;
     private readonly AccountHead _head;
     private readonly Dictionary<FolderId, AccountFolder> _folders;
-    private readonly Dictionary<BodyId, StoredEmail> _found = [];
 
     /// <summary>The ids of the readable folders, or null if the caller may read the whole mailbox.</summary>
     private readonly long[]? _readable;
@@ -67,7 +61,7 @@ internal sealed class MailAccount
     /// <summary>It includes hidden folders, and serves only to plan changes.</summary>
     public MailboxFolders AllFolders => _head.Folders;
 
-    /// <summary>It covers hidden folders, and serves only as the condition of a change.</summary>
+    /// <summary>It covers hidden folders, and so a client must never see it.</summary>
     public ModSeq ModSeq => new(_head.ModSeq);
 
     /// <summary>The folders that the caller may list.</summary>
@@ -114,11 +108,8 @@ internal sealed class MailAccount
 
     public string MailboxState => $"{ReaderTag}_{StateAt(FolderVersion)}";
 
-    /// <summary>
-    /// A lookup has left out a message whose folder is not in this snapshot. For a reader of single folders it stays
-    /// false, because a newly shared folder changes the <see cref="Scope"/> anyway.
-    /// </summary>
-    public bool HasMissedFolder { get; private set; }
+    /// <summary>Only AccountReads may use it, because its results can be newer than this snapshot.</summary>
+    public EmailReader UncheckedReader => field ??= new(_store, this, _readable);
 
     /// <summary>The threads of the Emails that the request's queries have found.</summary>
     public Dictionary<BodyId, long> QueriedThreads { get; } = [];
@@ -129,6 +120,8 @@ internal sealed class MailAccount
     public string StateAt(long position) => $"{Scope}-{Positions.Format(position)}";
 
     public AccountFolder? Find(FolderId folder) => _folders.GetValueOrDefault(folder);
+
+    public bool MayRead(FolderId folder) => _readable is null || Find(folder) is { MayRead: true };
 
     public EmailCounts CountsOf(FolderId folder) => Counts.GetValueOrDefault(folder);
 
@@ -161,68 +154,8 @@ internal sealed class MailAccount
         commits.Select(static commit => commit.Value).Distinct().Order().ToList() is not [_, ..] all ? EmailState
         : all[0] > _head.ModSeq && all[^1] == _head.ModSeq + all.Count ? StateAt(all[^1]) : null;
 
-    public async ValueTask<IReadOnlyDictionary<BodyId, StoredEmail>> FindEmailsAsync(IEnumerable<BodyId> ids)
-    {
-        var byKnown = ids.Distinct().ToLookup(_found.ContainsKey);
-        var read = await FindAsync([.. byKnown[false].Select(static id => id.Value)], areThreads: false);
-        return read.Concat(byKnown[true].Select(id => _found[id])).ToDictionary(static email => email.Id);
-    }
-
-    /// <summary>Returns the Emails of each thread, oldest first.</summary>
-    public async ValueTask<ILookup<long, StoredEmail>> FindThreadsAsync(IEnumerable<long> ids) =>
-        (await FindAsync([.. ids.Distinct()], areThreads: true))
-            .OrderBy(static email => (email.Message.InternalDate, email.Id.Value))
-            .ToLookup(static email => email.Thread);
-
-    public async ValueTask<ImmutableArray<BodyId>> ListEmailIdsAsync(int limit) =>
-    [
-        .. await ListAsync(new(), isAscending: false, limit).SelectMany(static page => page.AsEnumerable())
-            .Select(static row => row.Body).Take(limit).ToListAsync(),
-    ];
-
-    /// <summary>
-    /// Returns the Emails with a keyword, or for $seen those without it, newest first. Returns null if they are many.
-    /// </summary>
-    public async ValueTask<List<StoredEmail>?> FindMarkedAsync(EmailRange range, string keyword)
-    {
-        var bodies = EmailKeywords.IsValid(keyword) ? await _store.ListMarkedAsync(Owner, keyword, MarkedMax) : [];
-        return bodies.Length == MarkedMax ? null :
-        [
-            .. (await FindEmailsAsync(bodies)).Values
-                .Where(email => email.Keywords.Contains(keyword) != (keyword == "$seen") && email.Rows.Any(IsListed))
-                .OrderByDescending(static email => (email.Message.InternalDate, email.Id.Value)),
-        ];
-
-        // Mail that has come after this account's state is left out.
-        bool IsListed(EmailRow row) =>
-            range.Contains(row) && row.Message.Uid.Value < _folders[row.Folder].Row.UidNext.Value;
-    }
-
-    /// <summary>Lists one row of each Email by arrival, in pages that grow.</summary>
-    public async IAsyncEnumerable<List<IndexedRow>> ListAsync(EmailRange range, bool isAscending, int firstPage)
-    {
-        var page = new ArrivalPage(range, isAscending, null, Math.Clamp(firstPage, 1, FoundMax));
-        for (var hasMore = range.Folder is not { } one || MayRead(one); hasMore;)
-        {
-            var rows = await _store.ListAsync(Owner, _readable, page);
-            yield return [.. rows.Where(row => row.Created <= EmailModSeq).DistinctBy(static row => row.Body)];
-            hasMore = rows.Length == page.Limit;
-            page = page with { After = rows.LastOrDefault(), Limit = Math.Min(4 * page.Limit, FoundMax) };
-        }
-    }
-
-    /// <summary>Returns the past and present rows of each changed Email or thread. Null if some were pruned.</summary>
-    public async ValueTask<List<IGrouping<long, IndexedRow>>?> ListChangesAsync(ChangePage page)
-    {
-        var (rows, folders) = await _store.ListAsync(Owner, _readable, page);
-        return folders.Any(folder => folder.Floor > page.Since && MayRead(folder.Id)) ? null
-            : [.. rows.GroupBy(row => page.OfThreads ? row.Thread : row.Body.Value).OrderBy(static one => one.Key)];
-    }
-
     private static string Tag(string first, IEnumerable<string> more) =>
         $"{EmailIndex.Hash($"{first},{string.Join(',', more)}"):x}";
-
-    private bool MayRead(FolderId folder) => _readable is null || Find(folder) is { MayRead: true };
 
     private IndexedFolder Restrict(IndexedFolder folder) => !MayRead(folder.Id) ? new() { Id = folder.Id } : folder with
     {
@@ -240,23 +173,5 @@ internal sealed class MailAccount
         return ImmutableArray.CreateRange(
             _head.Arrange([.. rows.Where(static row => row.Rights.Has(AccessRights.Lookup))]),
             folder => folder with { IsSubscribed = !unsubscribed.Contains(folder.Id) });
-    }
-
-    private async ValueTask<List<StoredEmail>> FindAsync(long[] ids, bool areThreads)
-    {
-        var rows = ids.Length == 0 ? [] : (await _store.FindAsync(Owner, ids, areThreads)).ToList();
-        HasMissedFolder |= _readable is null && rows.Exists(found => Find(found.Row.Folder) is null);
-        List<StoredEmail> emails =
-        [
-            .. rows.Where(found => Find(found.Row.Folder) is { MayRead: true }).GroupBy(
-                static found => (found.Row.Message.Body, found.Thread), static found => found.Row,
-                static (key, copies) => new StoredEmail(key.Body, key.Thread, [.. copies])),
-        ];
-        foreach (var email in emails.Take(FoundMax - _found.Count))
-        {
-            _found[email.Id] = email;
-        }
-
-        return emails;
     }
 }

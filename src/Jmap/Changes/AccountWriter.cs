@@ -93,13 +93,14 @@ internal sealed class AccountWriter(JmapCall call, string? ifInState, bool isOfM
     }
 
     /// <summary>
-    /// Ends a plan for Emails that has nothing to write. The Emails were read later than the account, so another client
-    /// may have made the same change in between. The account is read again, so that the new state and the later calls
-    /// include that change. The plan conflicts if ifInState no longer holds.
+    /// Ends a plan for Emails that has nothing to write, perhaps because another client has just made the same change.
+    /// The new state and the later calls include that change. The plan conflicts if ifInState no longer holds.
     /// </summary>
-    public async ValueTask<Permitted<MailboxChanged>> SkipCommitAsync() =>
-        FitsIfInState(await call.ReopenAccountAsync(call.Account.Mailbox))
-            ? default(Permitted<MailboxChanged>) : new MailboxChanged(ChangeOutcome.Conflict);
+    public async ValueTask<Permitted<MailboxChanged>> SkipCommitAsync()
+    {
+        var account = await call.CatchUpAsync(call.Account.Mailbox);
+        return FitsIfInState(account) ? default(Permitted<MailboxChanged>) : new MailboxChanged(ChangeOutcome.Conflict);
+    }
 
     /// <summary>
     /// If another write came in between, the old state is left out. A client in that state would otherwise go on to

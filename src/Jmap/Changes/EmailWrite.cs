@@ -1,5 +1,6 @@
 using MailCluster.Actors.Sharing;
 using MailCluster.Jmap.Core;
+using MailCluster.Jmap.Mailboxes;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Emails;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -56,9 +57,9 @@ internal sealed class EmailWrite(string key, BodyId? id, EmailPlan plan)
     private static async ValueTask<Permitted<MailboxChanged>> TryAsync(
         AccountWriter writer, MailAccount account, EmailWrite[] writes, int total, int attempt)
     {
-        var found = await account.FindEmailsAsync(
-            writes.Where(static write => write.Staged is null).Select(static write => write.Id).OfType<BodyId>());
-        if (account.HasMissedFolder)
+        var stored = writes.Where(static write => write.Staged is null).Select(static write => write.Id);
+        var (current, found) = await writer.Call.FindEmailsAsync(account, [.. stored.OfType<BodyId>()]);
+        if (current != account)
         {
             return new MailboxChanged(ChangeOutcome.Conflict);
         }

@@ -44,8 +44,7 @@ internal sealed partial class NewEmails(EmailComposer composer, BlobFinder blobs
             await call.OpenAccountAsync(other.Mailbox),
             [.. creations.Objects.Select(one => IdOf(one.Value)).OfType<BodyId>()]);
 
-        // The state is read after the originals, so that it covers every change that they include.
-        if (fromState is not null && fromState != (await call.ReopenAccountAsync(other.Mailbox)).EmailState)
+        if (fromState is not null && fromState != (await call.CatchUpAsync(other.Mailbox)).EmailState)
         {
             return JmapError.StateMismatch;
         }

@@ -34,9 +34,9 @@ internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs) : J
         }
 
         var account = await call.OpenAccountAsync();
-        var ids = get.Ids is null
-            ? await account.ListEmailIdsAsync(CoreFeature.MaxObjectsInGet + 1)
-            : [.. get.Ids.Select(Ids.Email).OfType<BodyId>()];
+        var (_, ids) = await call.ReadAsync(account, reader => get.Ids is null
+            ? reader.ListEmailIdsAsync(CoreFeature.MaxObjectsInGet + 1)
+            : new([.. get.Ids.Select(Ids.Email).OfType<BodyId>()]));
         if (ids.Length > CoreFeature.MaxObjectsInGet)
         {
             return TooMany;

@@ -38,7 +38,7 @@ internal sealed record EmailFilter(
         "text", "body", "header", .. Fields,
     ];
 
-    /// <summary>All matches are among what <see cref="MailAccount.FindMarkedAsync"/> finds for this keyword.</summary>
+    /// <summary>All matches are among what <see cref="EmailReader.FindMarkedAsync"/> finds for this keyword.</summary>
     public string? Mark
     {
         get => field ?? Parts?.Select(static part => part.Mark).OfType<string>().MinBy(static mark => mark == "$seen");

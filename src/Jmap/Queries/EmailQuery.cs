@@ -67,7 +67,7 @@ internal sealed class EmailQuery
     private async IAsyncEnumerable<IEnumerable<Hit>> ListAsync(EmailScan scan, int firstPage)
     {
         HashSet<BodyId>? pinned = null;
-        if ((_filter.Mark ?? Sort.PinnedBy) is { } mark && await scan.Account.FindMarkedAsync(_range, mark) is { } few)
+        if ((_filter.Mark ?? Sort.PinnedBy) is { } mark && await scan.Reader.FindMarkedAsync(_range, mark) is { } few)
         {
             pinned = [.. few.Select(static email => email.Id)];
             few = await _filter.SelectAsync(scan, few);
@@ -90,7 +90,7 @@ internal sealed class EmailQuery
     {
         firstPage = isByArrival && !Uses(EmailFacts.Body) ? firstPage : int.MaxValue;
         List<StoredEmail> untested = [], unsorted = [];
-        await foreach (var page in scan.Account.ListAsync(_range, Sort.IsOldestFirst, firstPage))
+        await foreach (var page in scan.Reader.ListAsync(_range, Sort.IsOldestFirst, firstPage))
         {
             await scan.TakeTurnAsync();
             if (isByArrival && _filter.Needs == EmailFacts.None)
@@ -99,7 +99,7 @@ internal sealed class EmailQuery
                 continue;
             }
 
-            var found = await scan.Account.FindEmailsAsync(page.Select(static row => row.Body));
+            var found = await scan.Reader.FindEmailsAsync(page.Select(static row => row.Body));
             untested.AddRange(page.Select(row => found.GetValueOrDefault(row.Body)).OfType<StoredEmail>());
             if (!Uses(EmailFacts.Body) || untested.Count >= SearchedAtOnce)
             {

@@ -11,11 +11,13 @@ namespace MailCluster.Jmap.Queries;
 /// <summary>Reads what the filter and the sort of one query need, under the limits of an IMAP search.</summary>
 /// <remarks>The methods throw <see cref="TimeoutException"/>.</remarks>
 internal sealed class EmailScan(
-    MailAccount account, FolderId? folder, SearchAnswers search, SearchDeadline deadline, EmailContents contents)
+    EmailReader reader, FolderId? folder, SearchAnswers search, SearchDeadline deadline, EmailContents contents)
 {
     private const int ThreadsPerRead = 512;
 
-    public MailAccount Account => account;
+    public MailAccount Account => reader.Account;
+
+    public EmailReader Reader => reader;
 
     public async ValueTask TakeTurnAsync()
     {
@@ -61,7 +63,7 @@ internal sealed class EmailScan(
         foreach (var some in ids.Distinct().Chunk(ThreadsPerRead))
         {
             await TakeTurnAsync();
-            foreach (var thread in await account.FindThreadsAsync(some))
+            foreach (var thread in await reader.FindThreadsAsync(some))
             {
                 yield return thread;
             }

@@ -97,7 +97,7 @@ internal sealed class QueryFeature(MessageSearch search, IMailStore store, Email
         EmailQuery query, EmailScan scan, ChangeRange range)
     {
         var found = range.Since == range.Until ? []
-            : await scan.Account.ListChangesAsync(new(OfThreads: !query.UsesKeywords, range.Since, 0, ChangesMax));
+            : await scan.Reader.ListChangesAsync(new(OfThreads: !query.UsesKeywords, range.Since, 0, ChangesMax));
         if (found is not { Count: < ChangesMax })
         {
             return null;
@@ -152,7 +152,7 @@ internal sealed class QueryFeature(MessageSearch search, IMailStore store, Email
                 return result;
             }
 
-            var current = await call.ReopenAccountAsync(call.Account.Mailbox);
+            var current = await call.CatchUpAsync(call.Account.Mailbox);
             if (query.StateOf(current) == result.Value["newQueryState"].AsText())
             {
                 return result;
@@ -178,7 +178,9 @@ internal sealed class QueryFeature(MessageSearch search, IMailStore store, Email
         var answers = new SearchAnswers(search, store.Tenants, account.Owner, deadline);
         try
         {
-            return await answer(asked, query, new(account, query.Folder, answers, deadline, contents));
+            var (_, result) = await call.ReadAsync(
+                account, reader => answer(asked, query, new(reader, query.Folder, answers, deadline, contents)));
+            return result;
         }
         catch (TimeoutException)
         {

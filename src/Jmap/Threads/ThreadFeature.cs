@@ -27,16 +27,16 @@ internal sealed class ThreadFeature : JmapFeature
         }
 
         var account = await call.OpenAccountAsync();
-        var ids = get.Ids?.Select(static id => Ids.Parse('T', id)).OfType<long>().ToList()
-            ?? await account.ListAsync(new(), isAscending: false, max)
-                .SelectMany(static page => page.Select(static row => row.Thread)).Distinct().Take(max + 1)
-                .ToListAsync();
+        var (_, ids) = await call.ReadAsync(account, reader => get.Ids is null
+            ? reader.ListAsync(new(), isAscending: false, max)
+                .SelectMany(static page => page.Select(static row => row.Thread)).Distinct().Take(max + 1).ToListAsync()
+            : new([.. get.Ids.Select(static id => Ids.Parse('T', id)).OfType<long>()]));
         if (ids.Count > max)
         {
             return JmapError.TooManyObjects(max);
         }
 
-        var (_, threads) = await call.LookUpAsync(account, current => current.FindThreadsAsync(ids));
+        var (_, threads) = await call.ReadAsync(account, reader => reader.FindThreadsAsync(ids));
         return !call.Request.TryReserve(threads.Sum(static thread => thread.Count()) * BytesPerId)
             ? JmapError.ResponseTooLarge
             : get.Respond(account.ThreadState, threads.Select(static thread => new JsonObject
@@ -66,7 +66,8 @@ internal sealed class ThreadFeature : JmapFeature
         var page = new ChangePage(ofThreads, range.Since, range.After, Math.Max(asked.MaxChanges + 1, 128));
         for (var hasMore = range.Since < range.Until; hasMore && changes.Count <= asked.MaxChanges;)
         {
-            if (await account.ListChangesAsync(page) is not { } found)
+            var (_, found) = await call.ReadAsync(account, reader => reader.ListChangesAsync(page));
+            if (found is null)
             {
                 return JmapError.CannotCalculateChanges;
             }

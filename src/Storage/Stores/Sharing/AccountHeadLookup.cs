@@ -27,6 +27,12 @@ internal sealed class AccountHeadLookup(AccountId reader, MailboxId owner)
         + "FROM mailbox m JOIN account a ON a.id = m.id "
         + "LEFT JOIN email_index i ON i.mailbox = m.id WHERE m.id = $1 AND a.removed IS NULL";
 
+    private const string ModSeqs = $"""
+        SELECT m.modseq, m.tombstone_floor,
+            (SELECT coalesce(max({VisibleFolder.HighestModSeq}), 0) FROM {VisibleFolder.Tables} WHERE f.mailbox = $1)
+        FROM mailbox m WHERE m.id = $1
+        """;
+
     private readonly FolderStore.Listing _folders = new(owner, withCounts: true);
 
     private readonly SqlLookup<(string, long, long, EmailIndex, bool)> _counters = new(
@@ -53,6 +59,10 @@ internal sealed class AccountHeadLookup(AccountId reader, MailboxId owner)
     public SqlLookup[] Parts => reader.Mailbox == owner
         ? [.. _folders.Parts, _counters, _sortOrders]
         : [.. _folders.Parts, _counters, _sortOrders, _shares, _unsubscribed];
+
+    /// <summary>Reads only <see cref="AccountHead.ModSeq"/>.</summary>
+    public static SqlLookup<ModSeq> ModSeqOf(MailboxId mailbox) => new(
+        ModSeqs, static row => new(Math.Max(Math.Max(row.Number(0), row.Number(1)), row.Number(2))), mailbox.Value);
 
     /// <summary>Returns null if the mailbox does not exist.</summary>
     public AccountSnapshot? Build()

@@ -181,44 +181,48 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         },
         CancellationToken.None);
 
-    public async ValueTask<IEnumerable<(long Thread, EmailRow Row)>> FindAsync(
+    public async ValueTask<IndexRead<List<(long Thread, EmailRow Row)>>> FindAsync(
         MailboxId owner, long[] ids, bool areThreads)
     {
         var keywords = FolderStore.KeywordsOf(owner);
         var messages = new SqlLookup<(long Thread, EmailRow Row)>(
             areThreads ? EmailsOfThreads : Emails + "AND body = ANY ($2)",
             static row => (row.NumberOrNull(12) ?? 0, ReadMessage(row)), owner.Value, ids);
-        await RunAsync(messages, keywords).ConfigureAwait(false);
-        return messages.Rows.Where(static found => found.Thread != 0).Select(found =>
+        var modSeq = await RunWithModSeqAsync(owner, messages, keywords).ConfigureAwait(false);
+        var rows = messages.Rows.Where(static found => found.Thread != 0).Select(found =>
             (found.Thread, found.Row with { Keywords = found.Row.Message.AllKeywords.NamesIn(keywords.Rows) }));
+        return new([.. rows], modSeq);
     }
 
     public ValueTask<ImmutableArray<IndexedRow>> ListMixedAsync(MailboxId owner, long[] folders) => LookUpAsync(
         MixedThreads, ReadRow, owner.Value, folders, (int)ThreadTally.ReadFlags, (int)MessageAttributes.Seen);
 
-    public ValueTask<ImmutableArray<BodyId>> ListMarkedAsync(MailboxId owner, string keyword, int limit)
+    public ValueTask<IndexRead<ImmutableArray<BodyId>>> ListMarkedAsync(MailboxId owner, string keyword, int limit)
     {
         var flag = EmailKeywords.FlagOf(keyword);
         var test = flag == 0 ? MayHaveKeyword : flag == MessageAttributes.Seen ? "flags & $3 = 0" : "flags & $3 <> 0";
-        return LookUpAsync(
+        var bodies = new SqlLookup<BodyId>(
             $"SELECT body FROM message WHERE mailbox = $1 AND {test} LIMIT $2", static row => new BodyId(row.Number(0)),
             owner.Value, limit, flag == 0 ? keyword : (int)flag);
+        return ReadWithModSeqAsync(owner, bodies);
     }
 
-    public ValueTask<ImmutableArray<IndexedRow>> ListAsync(MailboxId owner, long[]? folders, ArrivalPage page)
+    public ValueTask<IndexRead<ImmutableArray<IndexedRow>>> ListAsync(
+        MailboxId owner, long[]? folders, ArrivalPage page)
     {
         var (beyond, within, order, start, end) = page.IsAscending
             ? (">", "<", "ASC", page.Range.From, page.Range.Before)
             : ("<", ">=", "DESC", page.Range.Before, page.Range.From);
         var source = page.Range.Folder is null ? "$4 = 0 AND created > 0" : "folder = $4 AND number > 0";
-        return LookUpAsync(
+        var rows = new SqlLookup<IndexedRow>(
             $"{Rows}mailbox = $1 AND {InFolders} AND {source} AND gone = 0 AND (received, body) {beyond} ($5, $6) "
             + $"AND received {within} $8 ORDER BY received {order}, body {order} LIMIT $7",
             ReadRow, owner.Value, folders is null ? 1 : 0, folders ?? [], (long)(page.Range.Folder?.Value ?? 0),
             page.After?.Received ?? start, page.After?.Body.Value ?? 0, page.Limit, end);
+        return ReadWithModSeqAsync(owner, rows);
     }
 
-    public async ValueTask<(ImmutableArray<IndexedRow> Rows, IndexedFolder[] Folders)> ListAsync(
+    public async ValueTask<IndexRead<(ImmutableArray<IndexedRow> Rows, IndexedFolder[] Folders)>> ListAsync(
         MailboxId owner, long[]? folders, ChangePage page)
     {
         var (id, counted) = page.OfThreads ? ("thread", "AND (created > $4 OR gone + 0 > $4)") : ("body", "");
@@ -230,8 +234,8 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         var indexed = new SqlLookup<IndexedFolder[]>(
             "SELECT folders FROM email_index WHERE mailbox = $1", static row => ReadFolders(row.Octets(0)),
             owner.Value);
-        await RunAsync(rows, indexed).ConfigureAwait(false);
-        return (rows.Rows, indexed.Rows.FirstOrDefault() ?? []);
+        var modSeq = await RunWithModSeqAsync(owner, rows, indexed).ConfigureAwait(false);
+        return new((rows.Rows, indexed.Rows.FirstOrDefault() ?? []), modSeq);
     }
 
     public static IndexedFolder[] ReadFolders(ReadOnlySpan<byte> stored) =>
@@ -257,6 +261,20 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
 
     private ValueTask<ImmutableArray<T>> LookUpAsync<T>(string sql, Func<ISqlRow, T> read, params object[] values) =>
         engine.ReadByIndexAsync(session => session.LookUpAsync(sql, read, values), CancellationToken.None);
+
+    private async ValueTask<IndexRead<ImmutableArray<T>>> ReadWithModSeqAsync<T>(MailboxId owner, SqlLookup<T> lookup)
+    {
+        var modSeq = await RunWithModSeqAsync(owner, lookup).ConfigureAwait(false);
+        return new(lookup.Rows, modSeq);
+    }
+
+    /// <summary>The MODSEQ is read last, so it covers every change that the lookups have seen.</summary>
+    private async ValueTask<ModSeq> RunWithModSeqAsync(MailboxId owner, params SqlLookup[] lookups)
+    {
+        var modSeq = AccountHeadLookup.ModSeqOf(owner);
+        await RunAsync([.. lookups, modSeq]).ConfigureAwait(false);
+        return modSeq.Rows.FirstOrDefault();
+    }
 
     private Task RunAsync(params SqlLookup[] lookups) => engine.LookUpAsync(lookups, CancellationToken.None);
 }
