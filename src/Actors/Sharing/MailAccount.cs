@@ -117,9 +117,14 @@ internal sealed class MailAccount
     private Dictionary<FolderId, EmailCounts> Counts =>
         field ??= Indexed.ToDictionary(static one => one.Id, static one => one.Counts);
 
+    private ILookup<string, AccountFolder> ByPath =>
+        field ??= Folders.ToLookup(static folder => FolderName.Normalize(folder.Row.Name));
+
     public string StateAt(long position) => $"{Scope}-{Positions.Format(position)}";
 
     public AccountFolder? Find(FolderId folder) => _folders.GetValueOrDefault(folder);
+
+    public AccountFolder? FindByPath(string path) => ByPath[FolderName.Normalize(path)].FirstOrDefault();
 
     public bool MayRead(FolderId folder) => _readable is null || Find(folder) is { MayRead: true };
 

@@ -31,19 +31,21 @@ internal sealed partial class MailboxAccess
         return await CommitStagedAsync(Staged.Count > 0, bodies => services.Folders.ChangeAsync(owner, batch, bodies));
     }
 
-    /// <summary>Makes all edits in their order and in one commit, or none.</summary>
-    public async ValueTask<Permitted<MailboxChanged>> EditFoldersAsync(
-        MailAccount account, IReadOnlyList<FolderEdit> edits, ChangeCondition condition)
+    /// <summary>Returns an empty plan, which accepts only the edits that the caller may make.</summary>
+    public static FolderEditPlan PlanFolderEdits(MailAccount account)
     {
         var granted =
             new Dictionary<SharedPart, AccessRights>(account.Granted) { [SharedPart.Mailbox] = account.Rights };
-        var (owner, plan) = (account.Owner, new FolderEditPlan(account.AllFolders, granted, account.IsOwn));
-        if (edits.Select(plan.Add).FirstOrDefault(static denial => denial is not null) is { } refused)
-        {
-            return refused;
-        }
+        return new(account.AllFolders, granted, account.IsOwn);
+    }
 
-        var changed = await services.Folders.ChangeAsync(owner, new MailboxChange.Batch(plan.Changes, condition), []);
+    /// <summary>Makes all edits of the plan in their order and in one commit, or none.</summary>
+    public async ValueTask<Permitted<MailboxChanged>> EditFoldersAsync(
+        MailAccount account, FolderEditPlan plan, ChangeCondition condition)
+    {
+        var owner = account.Owner;
+        var batch = new MailboxChange.Batch([.. plan.Changes], condition);
+        var changed = await services.Folders.ChangeAsync(owner, batch, []);
         if (changed.Outcome != ChangeOutcome.Done)
         {
             return changed;

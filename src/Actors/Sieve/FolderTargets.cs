@@ -100,7 +100,7 @@ internal sealed class FolderTargets(OpenFolders folders)
     private static FolderPlan Plan(MailboxFolders existing, SieveAction.Store action)
     {
         var name = NameOf(existing, action);
-        var use = SpecialUses.All.FirstOrDefault(
+        var use = SpecialUses.Assignable.FirstOrDefault(
             known => known.Equals(action.SpecialUse, StringComparison.OrdinalIgnoreCase));
         var creates = action.Creates && FolderName.IsValid(name);
         if (Find(existing, action) is not null && !(existing.IsNew && use is not null))

@@ -36,6 +36,9 @@ internal sealed record FolderEdit(FolderId? Folder)
 internal sealed class FolderEditPlan(
     MailboxFolders folders, IReadOnlyDictionary<SharedPart, AccessRights> granted, bool isOwner)
 {
+    /// <summary>A batch ends at about this many changes and messages, so that it does not delay other mail.</summary>
+    private const int RowsMax = 1000;
+
     public static readonly AccessDenial InvalidName = AccessDenial.Cannot("The name is invalid, too long or reserved");
 
     public static readonly AccessDenial InvalidParent = AccessDenial.Cannot("The parent is missing or is a child");
@@ -46,14 +49,21 @@ internal sealed class FolderEditPlan(
 
     public static readonly AccessDenial HasMessages = new("INUSE", "The mailbox has messages");
 
-    public static readonly AccessDenial TooMany = new("LIMIT", "The limit on subscriptions has been reached");
+    public static readonly AccessDenial TooMany = new("LIMIT", "There are too many mailboxes or subscriptions");
 
     private static readonly AccessDenial IsInbox = new("NOPERM", "The inbox keeps its name, place and role");
 
     private readonly HashSet<string> _subscribed = [.. folders.Subscribed];
-    private MailboxFolders _folders = folders;
+    private readonly PlannedFolders _folders = new(folders.Folders);
+    private readonly SharedTree _rights = new(folders, granted);
+    private readonly List<MailboxChange> _changes = [];
+    private int _rows;
+    private bool _isClosed;
 
-    public ImmutableArray<MailboxChange> Changes { get; private set; } = [];
+    public IReadOnlyList<MailboxChange> Changes => _changes;
+
+    /// <summary>An accepted edit counts even if it needs no change.</summary>
+    public bool HasEdits { get; private set; }
 
     /// <summary>The names of the new folders.</summary>
     public List<string> Created { get; } = [];
@@ -61,132 +71,213 @@ internal sealed class FolderEditPlan(
     /// <summary>The caller's subscriptions in another user's mailbox, which the batch does not store.</summary>
     public List<(string Name, bool IsSubscribed)> ReaderSubscriptions { get; } = [];
 
-    private SharedTree Tree => new(_folders, granted);
+    /// <summary>Returns false if the edit should wait for the next batch.</summary>
+    public bool HasRoomFor(FolderEdit edit)
+    {
+        var messages = edit.Deletes ? _folders.Find(edit.Folder)?.Counts!.Messages ?? 0 : 0;
+        return !HasEdits || (!_isClosed && !MovesGrants(edit) && _changes.Count + _rows + messages < RowsMax);
+    }
 
-    /// <summary>After a denial, the plan must not be used.</summary>
+    /// <summary>A denied edit leaves the plan as it was.</summary>
     public AccessDenial? Add(FolderEdit edit)
     {
-        var folder = Find(edit.Folder);
-        if (edit.Folder is not null && (folder is null || !Tree.RightsOn(folder.Name).Has(AccessRights.Lookup)))
+        var folder = _folders.Find(edit.Folder);
+        if (edit.Folder is not null && (folder is null || !Has(folder, AccessRights.Lookup)))
         {
             return AccessDenial.NotFound;
         }
 
+        var name = NameAfter(edit, folder);
+        if (edit.Folder == FolderId.Inbox && (edit.Deletes || name != folder!.Name || edit.SpecialUse is not null))
+        {
+            return IsInbox;
+        }
+
+        if (name is null || (folder is not null && FolderName.IsBelow(name, folder.Name)))
+        {
+            return InvalidParent;
+        }
+
+        var denial = edit.Deletes ? Delete(folder!, edit.KeepsMessages) : Change(folder, name, edit);
+        HasEdits |= denial is null;
+        return denial;
+    }
+
+    /// <summary>The plan knows another user's rights and subscriptions by name, so a rename outdates them.</summary>
+    private bool MovesGrants(FolderEdit edit) =>
+        !isOwner && edit is { Folder: not null } and not { Parent: null, Name: null };
+
+    private bool Has(FolderRow? folder, AccessRights rights) => _rights.RightsOn(folder?.Name).Has(rights);
+
+    /// <summary>Returns null if the parent does not exist.</summary>
+    private string? NameAfter(FolderEdit edit, FolderRow? folder)
+    {
         var cut = (folder?.Name.LastIndexOf(FolderName.Separator) ?? -1) + 1;
-        var above = edit.Parent is null ? folder?.Name[..cut] ?? ""
-            : edit.Parent == default(FolderId) ? ""
-            : Find(edit.Parent) is { } parent ? parent.Name + FolderName.Separator : null;
-        var name = FolderName.Normalize(above + (edit.Name ?? folder?.Name[cut..]));
-        return edit.Folder == FolderId.Inbox && (edit.Deletes || name != folder!.Name || edit.SpecialUse is not null)
-                ? IsInbox
-            : edit.Deletes ? Delete(folder!, edit.KeepsMessages)
-            : above is null || (folder is not null && FolderName.IsBelow(name, folder.Name)) ? InvalidParent
-            : CheckUse(edit) ?? (name == folder?.Name ? null : Place(folder, name, edit))
-                ?? Describe(folder, edit) ?? Subscribe(name, edit.IsSubscribed);
+        var above = edit.Parent switch
+        {
+            null => folder?.Name[..cut] ?? "",
+            { Value: 0 } => "",
+            var id => _folders.Find(id) is { } parent ? parent.Name + FolderName.Separator : null,
+        };
+        return above is null ? null : FolderName.Normalize(above + (edit.Name ?? folder?.Name[cut..]));
     }
 
-    private FolderRow? Find(FolderId? id) => _folders.Folders.FirstOrDefault(folder => folder.Id == id);
-
-    /// <summary>A special use decides where junk goes and what expires, so a grant on a folder is not enough.</summary>
-    private AccessDenial? CheckUse(FolderEdit edit) => edit.SpecialUse is not { } use ? null
-        : !Tree.RightsOn(null).Has(AccessRights.Member) ? AccessDenial.NoRight
-        : _folders.Folders.Any(other => other.Id != edit.Folder
-            && string.Equals(other.SpecialUse, use, StringComparison.OrdinalIgnoreCase)) ? UseTaken : null;
-
-    private AccessDenial? Place(FolderRow? folder, string name, FolderEdit edit)
+    private AccessDenial? Change(FolderRow? folder, string name, FolderEdit edit)
     {
-        if (!FolderName.IsValid(name) || edit.Name?.Contains(FolderName.Separator, StringComparison.Ordinal) == true
-            || SharedNamespace.Beside(_folders, null).Contains(name))
+        var placement = name == folder?.Name ? default : Place(folder, name, edit);
+        var changes = placement.Value ?? [];
+        var created = changes.OfType<MailboxChange.CreateFolders>().SelectMany(static one => one.Folders).ToList();
+        if ((CheckUse(edit) ?? placement.Denial ?? CheckLimits(name, edit, created.Count)) is { } denial)
         {
-            return InvalidName;
+            return denial;
         }
 
-        if (folder is null)
-        {
-            var creation = Tree.Create(name);
-            Append(creation.Value is { } create ? [create] : []);
-            return creation.Denial;
-        }
-
-        var renaming = Tree.Rename(folder.Name, name);
-        Append(renaming.Value ?? []);
-        return renaming.Denial;
-    }
-
-    private void Append(MailboxChange[] changes)
-    {
-        Changes = Changes.AddRange(changes);
-        Created.AddRange(changes.OfType<MailboxChange.CreateFolders>()
-            .SelectMany(static create => create.Folders, static (_, made) => made.Name));
-        if (changes is [.., MailboxChange.RenameFolders rename])
-        {
-            var names = rename.Folders.ToDictionary();
-            var followed = _folders.Folders.Where(one => names.ContainsKey(one.Id) && _subscribed.Contains(one.Name))
-                .ToArray();
-            SubscribeOwner(
-                _folders.Folders.Where(one => names.ContainsKey(one.Id)).Select(static one => one.Name)
-                    .Concat(names.Values),
-                false);
-            SubscribeOwner(followed.Select(one => names[one.Id]), true);
-            Update(one => one with { Name = names.GetValueOrDefault(one.Id, one.Name) });
-        }
-    }
-
-    /// <remarks>The store merges consecutive renames, so the change is also needed to keep two of them apart.</remarks>
-    private AccessDenial? Describe(FolderRow? folder, FolderEdit edit)
-    {
-        if (folder is not null && edit.SortOrder is not null
-            && !Tree.RightsOn(folder.Name).Has(AccessRights.DeleteFolder))
+        if (folder is not null && edit.SortOrder is not null && !Has(folder, AccessRights.DeleteFolder))
         {
             return AccessDenial.NoRight;
         }
 
-        if (edit is not { SpecialUse: null, SortOrder: null } || Changes is [.., MailboxChange.RenameFolders])
+        _changes.AddRange(changes);
+        foreach (var made in created)
         {
-            Append([new MailboxChange.DescribeFolder(edit.Folder ?? default, edit.SpecialUse, edit.SortOrder)]);
-            Update(one => one.Id == edit.Folder && edit.SpecialUse is { } use
-                ? one with { SpecialUse = use.Length > 0 ? use : null } : one);
+            Created.Add(made.Name);
+            _folders.Put(new(default, made.Name, default, default, default));
         }
 
+        if (changes is [.., MailboxChange.RenameFolders rename])
+        {
+            Follow(rename);
+
+            // A later rename could not move the new parents, which have no id yet.
+            _isClosed |= created.Count > 0 || MovesGrants(edit);
+        }
+
+        Describe(name, edit);
+        Subscribe(name, edit);
         return null;
     }
 
-    private AccessDenial? Subscribe(string name, bool? wanted)
+    /// <summary>A special use decides where junk goes and what expires, so a grant on a folder is not enough.</summary>
+    private AccessDenial? CheckUse(FolderEdit edit)
     {
-        if (wanted is not { } isSubscribed)
+        if (edit.SpecialUse is not { } use)
         {
             return null;
         }
 
-        if (!isOwner)
+        if (!Has(null, AccessRights.Member))
         {
+            return AccessDenial.NoRight;
+        }
+
+        return _folders.All.Any(other => other.Id != edit.Folder && FolderPlan.IsFor(other, use)) ? UseTaken : null;
+    }
+
+    /// <summary>The mailbox's actor does not count the folders of earlier changes in the same batch.</summary>
+    private AccessDenial? CheckLimits(string name, FolderEdit edit, int newFolders)
+    {
+        var subscribes = isOwner && edit.IsSubscribed == true && !_subscribed.Contains(name);
+        var isOver = (subscribes && _subscribed.Count >= FolderBook.FoldersMost)
+            || (newFolders > 0 && _folders.All.Count + newFolders > FolderBook.FoldersMost);
+        return isOver ? TooMany : null;
+    }
+
+    private Permitted<MailboxChange[]> Place(FolderRow? folder, string name, FolderEdit edit)
+    {
+        var isReserved = name.StartsWith(SharedNamespace.UsualPrefix, StringComparison.Ordinal)
+            && SharedNamespace.Beside(folders with { Folders = [.. _folders.All] }, null).Contains(name);
+        if (isReserved || !FolderName.IsValid(name)
+            || edit.Name?.Contains(FolderName.Separator, StringComparison.Ordinal) == true)
+        {
+            return InvalidName;
+        }
+
+        var tree = new SharedTree(_folders.Around(name, folder), granted);
+        if (folder is not null)
+        {
+            return tree.Rename(folder.Name, name);
+        }
+
+        var creation = tree.Create(name);
+        return creation.Denial is { } denial ? denial : new MailboxChange[] { creation.Value! };
+    }
+
+    /// <summary>Gives the folders and their subscriptions the new names.</summary>
+    private void Follow(MailboxChange.RenameFolders rename)
+    {
+        var moves = rename.Folders.Select(one => (Old: _folders.Find(one.Folder)!, one.Name)).ToList();
+        var followed = moves.FindAll(move => _subscribed.Contains(move.Old.Name));
+        SubscribeOwner(moves.SelectMany(static move => new[] { move.Old.Name, move.Name }), false);
+        SubscribeOwner(followed.Select(static move => move.Name), true);
+        moves.ForEach(move => _folders.Remove(move.Old));
+        moves.ForEach(move => _folders.Put(move.Old with { Name = move.Name }));
+        _rows += moves.Count - 1;
+    }
+
+    /// <remarks>The store merges consecutive renames, so the change is also needed to keep two of them apart.</remarks>
+    private void Describe(string name, FolderEdit edit)
+    {
+        if (edit is not { SpecialUse: null, SortOrder: null } || _changes is [.., MailboxChange.RenameFolders])
+        {
+            _changes.Add(new MailboxChange.DescribeFolder(edit.Folder ?? default, edit.SpecialUse, edit.SortOrder));
+        }
+
+        if (edit.SpecialUse is { } use)
+        {
+            _folders.Put(_folders.Find(name)! with { SpecialUse = use.Length > 0 ? use : null });
+        }
+    }
+
+    private void Subscribe(string name, FolderEdit edit)
+    {
+        if (edit.IsSubscribed is not { } isSubscribed)
+        {
+            return;
+        }
+
+        if (isOwner)
+        {
+            SubscribeOwner([name], isSubscribed);
+        }
+        else if (edit.Folder is not null || !isSubscribed)
+        {
+            // Other users are subscribed to a new folder by default.
             ReaderSubscriptions.Add((name, isSubscribed));
-            return null;
         }
-
-        SubscribeOwner([name], isSubscribed);
-        return isSubscribed && _subscribed.Count > FolderBook.FoldersMost ? TooMany : null;
     }
 
     private AccessDenial? Delete(FolderRow folder, bool keepsMessages)
     {
-        SubscribeOwner([folder.Name], false);
-        Append([new MailboxChange.DeleteFolder(folder.Id)]);
+        if (AccessRules.Check(_rights.RightsOn(folder.Name), AccessRights.DeleteFolder) is { } denial)
+        {
+            return denial;
+        }
 
         // As in IMAP, a subfolder that the caller may not list stays, and is not revealed.
-        return AccessRules.Check(Tree.RightsOn(folder.Name), AccessRights.DeleteFolder)
-            ?? (_folders.Folders.Any(other => FolderName.IsBelow(other.Name, folder.Name)
-                && Tree.RightsOn(other.Name).Has(AccessRights.Lookup)) ? HasChildren
-            : keepsMessages && folder.Counts!.Messages > folder.Counts.Deleted ? HasMessages : null);
+        if (_folders.Below(folder.Name).Any(other => Has(other, AccessRights.Lookup)))
+        {
+            return HasChildren;
+        }
+
+        if (keepsMessages && folder.Counts!.Messages > folder.Counts.Deleted)
+        {
+            return HasMessages;
+        }
+
+        SubscribeOwner([folder.Name], false);
+        _changes.Add(new MailboxChange.DeleteFolder(folder.Id));
+        _folders.Remove(folder);
+        _rows += folder.Counts!.Messages;
+        return null;
     }
 
     private void SubscribeOwner(IEnumerable<string> names, bool isSubscribed)
     {
         ImmutableArray<string> changed =
             [.. names.Where(name => isSubscribed ? _subscribed.Add(name) : _subscribed.Remove(name))];
-        Changes = changed.IsEmpty ? Changes : Changes.Add(new MailboxChange.Subscribe(changed, isSubscribed));
+        if (!changed.IsEmpty)
+        {
+            _changes.Add(new MailboxChange.Subscribe(changed, isSubscribed));
+        }
     }
-
-    private void Update(Func<FolderRow, FolderRow> change) =>
-        _folders = _folders with { Folders = [.. _folders.Folders.Select(change)] };
 }

@@ -21,7 +21,7 @@ internal static class Create
             return;
         }
 
-        if (use is not null && !SpecialUses.All.Contains(use, StringComparer.OrdinalIgnoreCase))
+        if (use is not null && !SpecialUses.Assignable.Contains(use, StringComparer.OrdinalIgnoreCase))
         {
             session.No("USEATTR", "Unsupported special-use attribute");
             return;

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace MailCluster.Shared.Mailboxes.Folders;
 
 /// <summary>A folder that a mailbox should have.</summary>
-/// <param name="SpecialUse">One of <see cref="SpecialUses.All"/>; anything else is ignored.</param>
+/// <param name="SpecialUse">One of <see cref="SpecialUses.Assignable"/>; anything else is ignored.</param>
 internal sealed record RequestedFolder(string Name, string? SpecialUse, bool IsSubscribed = true);
 
 /// <summary>
@@ -91,7 +91,8 @@ internal sealed record FolderPlan(
     {
         var names = existing.Folders.Select(static row => FolderName.Normalize(row.Name))
             .ToHashSet(StringComparer.Ordinal);
-        var openUses = SpecialUses.All.Where(use => !existing.Folders.Any(folder => IsFor(folder, use))).ToHashSet();
+        var openUses = SpecialUses.Assignable
+            .Where(use => !existing.Folders.Any(folder => IsFor(folder, use))).ToHashSet();
         var created = new Dictionary<string, (string? Use, bool IsSubscribed)>(StringComparer.Ordinal);
 
         // If several folders request the same special use, the one with the default name gets it.
