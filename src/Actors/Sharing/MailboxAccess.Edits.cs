@@ -19,9 +19,9 @@ internal sealed partial class MailboxAccess
             return AccessDenial.NoRight;
         }
 
-        var isToTrash = edits.All(edit => edit.Growth == 0
+        var isToTrash = edits.All(edit => edit.Growth <= 0
             || (edit is { Source: { } source, Added: [var only] } && IsDeletion(owner, source.Folder.Id, only)));
-        if (!await HasRoomAsync(owner, edits.Sum(static edit => edit.Growth), isToTrash))
+        if (!await HasRoomAsync(owner, Math.Max(edits.Sum(static edit => edit.Growth), 0), isToTrash))
         {
             return new MailboxChanged(ChangeOutcome.OverQuota);
         }

@@ -83,6 +83,13 @@ internal sealed class Blob
         }
     }
 
+    /// <summary>Reads a message with its stored line endings, which the cached offsets of parts may not fit.</summary>
+    public static Blob OfUnconverted(IBodyStore bodies, BodyId body, long octets)
+    {
+        var raw = Of(bodies, RawRow(body, octets));
+        return new(octets, raw._read) { OpenText = raw.OpenText };
+    }
+
     /// <summary>Describes a body whose line endings must not be converted.</summary>
     public static FolderMessage RawRow(BodyId body, long octets) =>
         new() { Body = body, Octets = (uint)octets, WireOctets = (uint)octets };

@@ -10,7 +10,8 @@ namespace MailCluster.Jmap.Blobs;
 internal sealed record ParsedBlob(Func<MessageText> OpenText, MessageOutline Outline);
 
 /// <summary>Turns a client's blob id into data that the caller may read in the account of the call (I9).</summary>
-internal sealed class BlobFinder(IMailStore store, MessageCache cache, BlobUploads uploads, JmapFeatures features)
+internal sealed class BlobFinder(
+    IMailStore store, MessageCache cache, BlobUploads uploads, DestroyedDrafts drafts, JmapFeatures features)
 {
     /// <summary>The levels of attached messages. Each one is parsed to find the next.</summary>
     private const int DepthMax = 10;
@@ -33,7 +34,7 @@ internal sealed class BlobFinder(IMailStore store, MessageCache cache, BlobUploa
         if (blobId.LastIndexOf(BlobIds.Part) is >= 0 and var at)
         {
             return Ids.Parse(BlobIds.Part, blobId[at..]) is { } number
-                && await FindAsync(call, blobId[..at]) is { } parent
+                && await FindParentAsync(call, blobId[..at]) is { } parent
                 && await ParseAsync(call, blobId[..at], parent) is var (open, outline)
                 && BodyParts.Leaves(outline.Root).FirstOrDefault(each => each.Number == number) is { } part
                     ? Blob.Of(open, part) : null;
@@ -81,5 +82,16 @@ internal sealed class BlobFinder(IMailStore store, MessageCache cache, BlobUploa
         var parsed = request.TryReserve(outline.CalculateSize() * OutlineGrowth) ? new ParsedBlob(open, outline) : null;
         request.Http.Items[key] = parsed;
         return parsed;
+    }
+
+    private async ValueTask<Blob?> FindParentAsync(JmapCall call, string blobId)
+    {
+        var blob = await FindAsync(call, blobId);
+        if (blob is null && Ids.Parse(BlobIds.Message, blobId) is { } body)
+        {
+            return await drafts.FindAsync(call, new(body));
+        }
+
+        return blob;
     }
 }

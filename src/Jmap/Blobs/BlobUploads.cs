@@ -56,7 +56,7 @@ internal sealed class BlobUploads(
         }
 
         await _rows.AddAsync(
-            UserOf(call), call.Account.Mailbox, body.Body, body.Octets, OctetsPerUser, call.Request.Aborted);
+            UserOf(call), call.Account.Mailbox, [(body.Body, body.Octets)], OctetsPerUser, call.Request.Aborted);
         return (Ids.Format(BlobIds.Upload, body.Body.Value), body.Octets);
     }
 

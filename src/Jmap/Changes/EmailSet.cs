@@ -1,14 +1,20 @@
 using System.Text;
 using MailCluster.Actors.Sharing;
+using MailCluster.Jmap.Blobs;
 using MailCluster.Jmap.Core;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Emails;
+using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Jmap.Changes;
 
 /// <summary>Email/set (RFC 8621 §4.6).</summary>
-internal sealed class EmailSet(NewEmails creations, JmapFeatures features)
+internal sealed class EmailSet(NewEmails creations, DestroyedDrafts drafts, JmapFeatures features)
 {
+    private static readonly JmapError DraftIsKept =
+        JmapError.Forbidden("The draft was kept, because this call could not create an Email that may replace it.");
+
     public async ValueTask<MethodResult> RunAsync(JmapCall call)
     {
         var set = new SetCall(call);
@@ -18,7 +24,8 @@ internal sealed class EmailSet(NewEmails creations, JmapFeatures features)
         }
 
         var writer = new AccountWriter(call, set.IfInState);
-        await creations.ComposeAsync(writer, set.Create);
+        var replaced = set.OnlyDestroyed.ToDictionary(static id => id, id => RemovalOf(set, id));
+        await creations.ComposeAsync(writer, set.Create, [.. replaced.Values]);
         List<EmailWrite> updates = [];
         foreach (var (id, patch) in set.Update.DistinctBy(static one => one.Id))
         {
@@ -30,15 +37,32 @@ internal sealed class EmailSet(NewEmails creations, JmapFeatures features)
 
         await EmailWrite.RunAsync(writer, [.. updates], updates.Count);
         updates.ForEach(write => set.ReportUpdate(write.Key, write.Error));
-        EmailWrite[] removals =
-        [
-            .. set.Destroy.Select(static id => new EmailWrite(id, Ids.Email(id), static (account, email) =>
-                email is null ? (JmapError.NotFound, null) : (null, new EmailValues([], []).Change(email, account)))),
-        ];
-        await EmailWrite.RunAsync(writer, removals, removals.Length);
+        EmailWrite[] removals = [.. set.Destroy.Select(id => replaced.GetValueOrDefault(id) ?? RemovalOf(set, id))];
+        await EmailWrite.RunAsync(writer, Array.FindAll(removals, static write => !write.IsSettled), removals.Length);
         Array.ForEach(removals, write => set.ReportDestroy(write.Key, write.Error));
+        if (writer.Failure is null)
+        {
+            var removed = removals.Where(static write => write.Error is null).Select(static write => write.Edit!);
+            await drafts.KeepAsync(call, removed.Where(IsOfDraft).Select(static edit => edit.Message));
+        }
+
         return await writer.RespondAsync(set.Respond);
     }
+
+    /// <summary>A call does not say which new Email replaces which draft, so one failure keeps all drafts.</summary>
+    private static EmailWrite RemovalOf(SetCall set, string id) => new(id, Ids.Email(id), (account, email) =>
+    {
+        if (email is null)
+        {
+            return (JmapError.NotFound, null);
+        }
+
+        var edit = new EmailValues([], [.. email.Keywords]).Change(email, account)!;
+        return (set.Create.HasFailures && IsOfDraft(edit) ? DraftIsKept : null, edit);
+    });
+
+    private static bool IsOfDraft(MessageEdit removal) => removal.Message.Flags.HasFlag(MessageAttributes.Draft)
+        || removal.Removed.Any(static place => FolderPlan.IsFor(place.Folder, SpecialUses.Drafts));
 
     private static (JmapError?, MessageEdit?) Update(
         JmapRequest request, MailAccount account, StoredEmail email, JsonObject patch, JsonObject immutable)

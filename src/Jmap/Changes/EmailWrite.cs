@@ -33,6 +33,24 @@ internal sealed class EmailWrite(string key, BodyId? id, EmailPlan plan)
 
     public MessageEdit? Edit { get; private set; }
 
+    /// <summary>The write was a part of a successful <see cref="TryReplaceAsync"/>.</summary>
+    public bool IsSettled { get; private set; }
+
+    /// <summary>
+    /// Makes all creations and the removals in one commit, so that the quota judges the final state (RFC 8620 §5.3). If
+    /// a creation is refused, it writes nothing and returns false.
+    /// </summary>
+    public static async ValueTask<bool> TryReplaceAsync(
+        AccountWriter writer, EmailWrite[] creations, EmailWrite[] removals)
+    {
+        EmailWrite[] writes = [.. creations, .. removals];
+        var result = await writer.CommitAsync((account, attempt) => creations.All(write => write.Plan(account, null))
+            ? TryAsync(writer, account, writes, writes.Length, attempt) : default);
+        var isDone = result.Value?.Outcome == ChangeOutcome.Done;
+        Array.ForEach(writes, write => write.IsSettled = isDone);
+        return isDone;
+    }
+
     /// <summary>Tries all writes in one commit. If they exceed a limit together, it tries each half.</summary>
     /// <param name="total">The number of Emails in the user's whole action.</param>
     public static async ValueTask RunAsync(AccountWriter writer, EmailWrite[] writes, int total)
@@ -64,7 +82,7 @@ internal sealed class EmailWrite(string key, BodyId? id, EmailPlan plan)
             return new MailboxChanged(ChangeOutcome.Conflict);
         }
 
-        var planned = Array.FindAll(writes, write => write.Plan(account, found));
+        var planned = Array.FindAll(writes, write => write.Plan(account, found.GetValueOrDefault(write.Id ?? default)));
         var edits = Array.ConvertAll(planned, static write => write.Edit!);
         if (edits is [])
         {
@@ -77,9 +95,9 @@ internal sealed class EmailWrite(string key, BodyId? id, EmailPlan plan)
         }
 
         // A change of flags needs its rows to stay. A move also copies the flags that it has read.
-        WriteImpact? impact = edits.All(static edit => edit.Source is null) ? null
-            : attempt <= StrictAttempts && edits.Any(static edit => edit.Added.Length > 0) ? WriteImpact.Change
-            : WriteImpact.Removal;
+        var copiesFlags = edits.Any(static edit => edit is { Source: not null, Added.Length: > 0 });
+        var least = copiesFlags && attempt <= StrictAttempts ? WriteImpact.Change : WriteImpact.Removal;
+        WriteImpact? impact = edits.All(static edit => edit.Source is null) ? null : least;
         writer.HasOnlyFlags &= edits.All(static edit => edit is { Added: [], Removed: [] });
         var access = writer.Call.Request.Access;
         planned.Select(static write => write.Staged).OfType<IStagedMessage>().ToList().ForEach(access.Staged.Add);
@@ -94,9 +112,9 @@ internal sealed class EmailWrite(string key, BodyId? id, EmailPlan plan)
     }
 
     /// <summary>Returns whether there is something to write.</summary>
-    private bool Plan(MailAccount account, IReadOnlyDictionary<BodyId, StoredEmail> found)
+    private bool Plan(MailAccount account, StoredEmail? email)
     {
-        (Error, Edit) = plan(account, id is { } body ? found.GetValueOrDefault(body) : null);
+        (Error, Edit) = plan(account, email);
         Error ??= Edit is { IsAllowed: false }
             ? JmapError.Forbidden("You lack a right on one of the Mailboxes.") : null;
         return Error is null && Edit is not null;

@@ -56,7 +56,7 @@ internal sealed partial class NewEmails(EmailComposer composer, BlobFinder blobs
         foreach (var round in writes.GroupBy(static write => write.Id).SelectMany(static same => same.Index())
             .GroupBy(static one => one.Index, static one => one.Item))
         {
-            await CommitAsync(writer, creations, [.. round]);
+            await CommitAsync(writer, creations, [.. round], []);
         }
 
         var copied = writes.Where(static write => write is { Error: null, Id: not null })
@@ -79,13 +79,14 @@ internal sealed partial class NewEmails(EmailComposer composer, BlobFinder blobs
             return invalid;
         }
 
-        await AddAsync(writer, creations, isImport: true);
+        await AddAsync(writer, creations, [], isImport: true);
         return await writer.RespondAsync(creations.Respond);
     }
 
-    public async ValueTask ComposeAsync(AccountWriter writer, Creations creations)
+    /// <param name="removals">They join the commit of the last new Emails, unless a creation fails.</param>
+    public async ValueTask ComposeAsync(AccountWriter writer, Creations creations, EmailWrite[] removals)
     {
-        await AddAsync(writer, creations, isImport: false);
+        await AddAsync(writer, creations, removals, isImport: false);
         foreach (var (email, created) in creations.Created)
         {
             EmailComposer.AddBlobIds(email, created);
@@ -117,9 +118,14 @@ internal sealed partial class NewEmails(EmailComposer composer, BlobFinder blobs
     private static JsonFields MetadataOf(JsonObject email) =>
         new(new(Metadata.Select(name => KeyValuePair.Create(name, email[name]?.DeepClone()))));
 
-    private static async ValueTask CommitAsync(AccountWriter writer, Creations creations, EmailWrite[] writes)
+    private static async ValueTask CommitAsync(
+        AccountWriter writer, Creations creations, EmailWrite[] writes, EmailWrite[] removals)
     {
-        await EmailWrite.RunAsync(writer, writes, writes.Length);
+        if (removals is [] || creations.HasFailures || !await EmailWrite.TryReplaceAsync(writer, writes, removals))
+        {
+            await EmailWrite.RunAsync(writer, writes, writes.Length);
+        }
+
         if (writes is [] || writer.Failure is not null)
         {
             return;
@@ -151,8 +157,11 @@ internal sealed partial class NewEmails(EmailComposer composer, BlobFinder blobs
     [GeneratedRegex(@"^Received:(.*(?:\n[ \t].*)*)|^\r?$", RegexOptions.Multiline | RegexOptions.IgnoreCase)]
     private static partial Regex FirstReceived();
 
-    private async ValueTask AddAsync(AccountWriter writer, Creations creations, bool isImport)
+    private async ValueTask AddAsync(AccountWriter writer, Creations creations, EmailWrite[] removals, bool isImport)
     {
+        // Only the last commit gets the room that the removals free, so even large messages should share it.
+        Func<BodySpool, long> sizeOf =
+            removals is [] ? static spool => spool.StoredOctets : static spool => spool.Head.Length;
         for (var waiting = new Queue<(string, JsonObject)>(creations.Objects); waiting.Count > 0;)
         {
             var account = await writer.OpenAsync();
@@ -165,12 +174,12 @@ internal sealed partial class NewEmails(EmailComposer composer, BlobFinder blobs
             List<EmailWrite> writes = [];
             try
             {
-                while (spools.Sum(static spool => spool.StoredOctets) < CommitBytes && waiting.TryDequeue(out var next))
+                while (spools.Sum(sizeOf) < CommitBytes && waiting.TryDequeue(out var next))
                 {
                     writes.Add(await ReceiveAsync(writer.Call, account, next, isImport, spools));
                 }
 
-                await CommitAsync(writer, creations, [.. writes]);
+                await CommitAsync(writer, creations, [.. writes], waiting.Count == 0 ? removals : []);
             }
             finally
             {

@@ -40,6 +40,9 @@ internal sealed class JmapRequest(
 
     public Dictionary<string, string> CreatedIds { get; } = [];
 
+    /// <summary>The sizes of the <see cref="Blobs.DestroyedDrafts"/> whose parts the calls have named.</summary>
+    public Dictionary<(MailboxId Account, BodyId Body), long> UsedDrafts => field ??= [];
+
     /// <summary>The bytes that the calls of Blob/copy have stored.</summary>
     public long CopiedOctets { get; set; }
 

@@ -21,6 +21,10 @@ internal sealed class SetCall(JmapCall call)
     /// <inheritdoc cref="Update"/>
     public IEnumerable<string> Destroy => _destroy.Select(call.Request.Resolve).Distinct();
 
+    /// <summary>The part of <see cref="Destroy"/> that this call neither creates nor updates.</summary>
+    public IEnumerable<string> OnlyDestroyed => _destroy.Except(Create.Objects.Select(static one => $"#{one.Id}"))
+        .Select(call.Request.Resolve).Except(Update.Select(static one => one.Id));
+
     public bool HasFailures => Create.HasFailures || _notUpdated.Count + _notDestroyed.Count > 0;
 
     public bool HasSuccesses => Create.HasSuccesses || _updated.Count + _destroyed.Count > 0;

@@ -20,6 +20,9 @@ internal static partial class HeaderWriter
     /// <summary>RFC 5322 §2.1.1.</summary>
     private const int LineOctetsMax = 998;
 
+    /// <summary>A longer address may not fit into a line. It is kept as a name, which can be folded anywhere.</summary>
+    private const int AddressOctetsMax = 900;
+
     /// <summary>An encoded word of this many bytes fits into the first line of the usual fields.</summary>
     private const int OctetsPerWord = 39;
 
@@ -95,11 +98,15 @@ internal static partial class HeaderWriter
     private static string? Address(JsonNode? address)
     {
         var fields = new JsonFields(address as JsonObject ?? []);
-        var (name, email) = (fields.Text("name")?.Trim(), fields.RequiredText("email").Trim(' '));
-        if (fields.CheckProperties() is not null || email.Any(static c => c is < ' ' or '<' or '>'))
+        var name = fields.Text("name")?.Trim();
+        var (pastedName, email) = PastedAddress.Split(Controls().Replace(fields.Text("email") ?? "", " "));
+        if (address is not JsonObject || fields.CheckProperties() is not null)
         {
             return null;
         }
+
+        name = string.IsNullOrEmpty(name) ? pastedName : name;
+        email = email.Replace('\t', ' ').Trim();
 
         // With A-labels, the message does not need SMTPUTF8.
         var domain = email.LastIndexOf('@') + 1;
@@ -109,9 +116,18 @@ internal static partial class HeaderWriter
         }
 
         // An unfinished address must not become two, or swallow the next one.
-        email = SingleAddress().IsMatch(email) ? email : MimeUtils.Quote(email);
-        return name is { Length: > 0 } ? $"{Encode(name, isPhrase: true)} <{email}>"
-            : PlainAddress().IsMatch(email) ? email : $"<{email}>";
+        var written = SingleAddress().IsMatch(email) ? email : MimeUtils.Quote(email);
+        if (written.Split(' ').Any(static word => Encoding.UTF8.GetByteCount(word) > AddressOctetsMax))
+        {
+            return $"{Encode($"{name} {email}".Trim(), isPhrase: true)} <>";
+        }
+
+        if (name.Length > 0)
+        {
+            return $"{Encode(name, isPhrase: true)} <{written}>";
+        }
+
+        return PlainAddress().IsMatch(written) ? written : $"<{written}>";
     }
 
     private static string Fold(string name, string value)
@@ -153,6 +169,6 @@ internal static partial class HeaderWriter
     [GeneratedRegex(@"^[\w.+=-]+@[\w.-]+\z")]
     private static partial Regex PlainAddress();
 
-    [GeneratedRegex(@"^(""(?>[^""\\]|\\.)*""|[^ ""(),:;@\[\]\\]*)(@([^ ""(),:;@\[\]\\]*|\[[\w.:]+\]))?\z")]
+    [GeneratedRegex(@"^(""(?>[^""\\]|\\.)*""|[^ ""()<>,:;@\[\]\\]*)(@([^ ""()<>,:;@\[\]\\]*|\[[\w.:]+\]))?\z")]
     private static partial Regex SingleAddress();
 }

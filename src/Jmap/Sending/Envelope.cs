@@ -1,5 +1,6 @@
 using System.Text;
 using MailCluster.Jmap.Core;
+using MailCluster.Jmap.Emails;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Smtp.Grammar;
 using MailCluster.Shared.Text;
@@ -26,7 +27,8 @@ internal sealed record EnvelopeAddress(string Email, JsonObject? Parameters = nu
     public static EnvelopeAddress? Read(JsonObject? json)
     {
         var fields = new JsonFields(json ?? []);
-        var address = new EnvelopeAddress(fields.RequiredText("email"), fields.Map("parameters"));
+        var email = PastedAddress.Split(fields.RequiredText("email")).Email;
+        var address = new EnvelopeAddress(email, fields.Map("parameters"));
         return fields.CheckProperties() is null && (address.Parameters ?? []).All(static pair =>
             pair.Key.Length > 0 && pair.Key.All(static c => char.IsAsciiLetterOrDigit(c) || c == '-')
             && (pair.Value is null || (pair.Value.AsText() is { } value

@@ -14,8 +14,8 @@ internal sealed record MessageEdit(
     /// <summary>The copy from which the added ones are made, or null for a message that is new here.</summary>
     public MessagePlace? Source => Removed.Concat(Kept).FirstOrDefault();
 
-    /// <summary>The bytes that need room in the quota.</summary>
-    public long Growth => Math.Max(0L, Added.Length - Removed.Length) * Message.Octets;
+    /// <summary>The change of the used quota in bytes. It is negative if copies are removed.</summary>
+    public long Growth => (long)(Added.Length - Removed.Length) * Message.Octets;
 
     /// <summary>Flags may be changed only with the right to do so in all folders (RFC 8621 §2).</summary>
     public bool IsAllowed =>

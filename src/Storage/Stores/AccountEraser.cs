@@ -110,9 +110,11 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time, TimeSp
 
     private static async ValueTask<int> DeleteUploadsAsync(ISqlSession session, long mailbox, int limit)
     {
-        var bodies = await session.NumbersAsync(OwnedTables.Uploads.DeleteBatch + " RETURNING body", mailbox, limit)
-            .ConfigureAwait(false);
-        return await UploadStore.ReleaseAsync(session, bodies).ConfigureAwait(false);
+        var delete = OwnedTables.Uploads.DeleteBatch + " RETURNING body";
+        var uploads = await session.NumbersAsync(delete, mailbox, limit).ConfigureAwait(false);
+        var drafts = await session.NumbersAsync(
+            delete, UploadStore.DraftsOf(new(mailbox)).Value, limit - uploads.Length).ConfigureAwait(false);
+        return await UploadStore.ReleaseAsync(session, [.. uploads, .. drafts]).ConfigureAwait(false);
     }
 
     /// <summary>Deletes messages but leaves their bodies to the sweeper, as they may be shared or being sent.</summary>

@@ -18,11 +18,25 @@ internal sealed class UploadStore(ISqlEngine engine, TimeProvider time)
     /// <summary>The RFC demands an hour, but a message may take longer to write.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromHours(6);
 
-    private const string DeleteOldest =
-        "DELETE FROM upload WHERE body IN (SELECT body FROM upload WHERE mailbox = $1 AND body IN (SELECT body FROM "
-        + "(SELECT body, sum(octets) OVER newer AS total, count(*) OVER newer AS place FROM upload WHERE mailbox = $1 "
-        + "WINDOW newer AS (ORDER BY expires DESC, body DESC)) u WHERE total > $2 OR place >= $3) "
-        + "FOR UPDATE SKIP LOCKED) RETURNING body";
+    /// <summary>Leaves $2 bytes and $3 rows, besides the bodies $4.</summary>
+    private const string DeleteOldest = """
+        DELETE FROM upload WHERE body IN (
+            SELECT body FROM upload WHERE mailbox = $1 AND body IN (
+                SELECT body FROM (
+                    SELECT body, sum(octets) OVER newer AS total, count(*) OVER newer AS place
+                    FROM upload WHERE mailbox = $1 AND NOT (body = ANY ($4))
+                    WINDOW newer AS (ORDER BY expires DESC, body DESC)) u
+                WHERE total > $2 OR place > $3) FOR UPDATE SKIP LOCKED)
+        RETURNING body
+        """;
+
+    private const string Renew = """
+        ON CONFLICT (body) DO UPDATE
+        SET mailbox = excluded.mailbox, target = excluded.target, expires = excluded.expires
+        """;
+
+    /// <summary>A user's destroyed drafts are kept under the negated id, so that they displace no upload.</summary>
+    public static MailboxId DraftsOf(MailboxId user) => new(-user.Value);
 
     /// <summary>Lets the sweeper delete the bodies of deleted rows at its next run.</summary>
     /// <returns>The number of bodies.</returns>
@@ -39,22 +53,32 @@ internal sealed class UploadStore(ISqlEngine engine, TimeProvider time)
         return bodies.Count;
     }
 
-    /// <summary>Adds a body that has just been committed, and deletes the user's oldest uploads to make room.</summary>
+    /// <summary>Adds or renews committed bodies, and deletes the user's oldest uploads to make room.</summary>
     /// <param name="target">The mailbox in which the user may use the upload.</param>
     /// <param name="octetsMax">The limit for all uploads of the user.</param>
     public Task AddAsync(
-        MailboxId user, MailboxId target, BodyId body, long octets, long octetsMax,
+        MailboxId user, MailboxId target, (BodyId Body, long Octets)[] bodies, long octetsMax,
         CancellationToken cancellationToken) => engine.WriteAsync(
         async session =>
         {
             var expires = (time.GetUtcNow() + Lifetime).ToUnixTimeMilliseconds();
-            var oldest = await session.NumbersAsync(DeleteOldest, user.Value, octetsMax - octets, (long)CountMax)
+            var ordered = bodies.OrderBy(static one => one.Body.Value).ToArray();
+            var ids = Array.ConvertAll(ordered, static one => one.Body.Value);
+            var sizes = Array.ConvertAll(ordered, static one => one.Octets);
+            var oldest = await session.NumbersAsync(
+                DeleteOldest, user.Value, octetsMax - sizes.Sum(), CountMax - ids.LongLength, ids)
                 .ConfigureAwait(false);
             _ = await ReleaseAsync(session, oldest).ConfigureAwait(false);
-            await AccountEraser.MarkUnreferencedAsync(session, [(body.Value, expires)]).ConfigureAwait(false);
-            return await session.RunAsync(
-                "INSERT INTO upload (body, mailbox, target, octets, expires) VALUES ($1, $2, $3, $4, $5)", body.Value,
-                user.Value, target.Value, octets, expires).ConfigureAwait(false);
+            await AccountEraser.MarkUnreferencedAsync(session, ids.Select(id => (id, expires))).ConfigureAwait(false);
+            SqlColumn[] columns =
+            [
+                new("body", ids), new("octets", sizes), Same("mailbox", user.Value), Same("target", target.Value),
+                Same("expires", expires),
+            ];
+            await session.InsertAsync("upload", columns, Renew).ConfigureAwait(false);
+            return ids.Length;
+
+            SqlColumn Same(string name, long value) => new(name, Array.ConvertAll(ids, _ => value));
         },
         cancellationToken);
 

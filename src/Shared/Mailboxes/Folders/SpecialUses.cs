@@ -9,10 +9,12 @@ public static class SpecialUses
 
     internal const string Archive = "\\Archive";
 
+    internal const string Drafts = "\\Drafts";
+
     internal const string Trash = "\\Trash";
 
     /// <summary>The uses for which every new mailbox gets a folder.</summary>
-    public static readonly ImmutableArray<string> All = [Archive, "\\Drafts", Junk, "\\Sent", Trash];
+    public static readonly ImmutableArray<string> All = [Archive, Drafts, Junk, "\\Sent", Trash];
 
     /// <summary>The uses that a folder can have. "\Important" is from RFC 8457 §3.</summary>
     internal static readonly ImmutableArray<string> Assignable = [.. All, "\\Important"];
