@@ -42,7 +42,10 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
         JmapRequest request, Invocation invocation, List<Invocation> responses, JsonObject? fallback = null)
     {
         var (method, start) = (_methods[invocation.Name], time.GetTimestamp());
-        var call = new JmapCall(request, request.Primary, new(invocation.Arguments));
+        var call = new JmapCall(request, request.Primary, new(invocation.Arguments))
+        {
+            HasReferencedIds = invocation.HasReferencedIds,
+        };
         MethodResult result;
         try
         {

@@ -26,8 +26,8 @@ internal sealed class GetCall
     public string[] Properties { get; }
 
     /// <summary>Call it after reading any further arguments.</summary>
-    public JmapError? Check() => _call.Arguments.CheckArguments()
-        ?? JmapError.CheckCount(_call.Arguments.List("ids")?.Count, CoreFeature.MaxObjectsInGet);
+    public JmapError? Check(int idsMax = CoreFeature.MaxObjectsInGet) => _call.Arguments.CheckArguments()
+        ?? JmapError.CheckCount(_call.Arguments.List("ids")?.Count, idsMax);
 
     /// <summary>Keeps only the requested objects and properties, in the order of the request.</summary>
     /// <param name="objects">Each has an "id".</param>

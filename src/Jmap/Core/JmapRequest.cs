@@ -86,6 +86,9 @@ internal sealed class JmapRequest(
 /// <param name="Account">The primary account, for a method without "accountId".</param>
 internal sealed record JmapCall(JmapRequest Request, JmapAccount Account, JsonFields Arguments)
 {
+    /// <summary>The argument "ids" is the result of an earlier call, so the client could not count it.</summary>
+    public bool HasReferencedIds { get; init; }
+
     /// <summary>A call that runs after this one has succeeded, and answers under its id (RFC 8620 §3.2).</summary>
     public (string Name, JsonObject Arguments)? ImplicitCall { get; set; }
 

@@ -40,11 +40,11 @@ internal sealed class JsonFields(JsonObject source)
     public DateTimeOffset? Date(string name) =>
         Read(name, JsonValues.AsDate, "must be a date such as 2026-10-30T14:12:00+08:00");
 
-    public DateTimeOffset? UtcDate(string name) => Read(
-        name, static node => node.AsDate() is { Offset.Ticks: 0 } date ? date : (DateTimeOffset?)null,
-        "must be a date such as 2026-10-30T06:12:00Z");
+    /// <summary>Also accepts a date with another offset.</summary>
+    public DateTimeOffset? UtcDate(string name) =>
+        Read(name, static node => node.AsDate()?.ToUniversalTime(), "must be a date such as 2026-10-30T06:12:00Z");
 
-    public JsonObject? Map(string name) => Read(name, static node => node as JsonObject, "must be an object");
+    public JsonObject? Map(string name) => Read(name, JsonValues.AsMap, "must be an object");
 
     public JsonArray? List(string name) => Read(name, static node => node as JsonArray, "must be an array");
 
@@ -55,14 +55,22 @@ internal sealed class JsonFields(JsonObject source)
 
     /// <summary>Reads an object whose values are objects, such as "create". Returns nothing if it is missing.</summary>
     public (string Id, JsonObject Value)[] ObjectsById(string name) => Read(
-        name, static node => node is JsonObject map && map.All(static pair => pair.Value is JsonObject)
+        name, static node => node.AsMap() is { } map && map.All(static pair => pair.Value is JsonObject)
             ? map.Select(static pair => (pair.Key, (JsonObject)pair.Value!)).ToArray() : null,
         "must map ids to objects") ?? [];
 
-    /// <summary>Reads the keys of an object whose values are all true.</summary>
-    public string[]? Set(string name) => Read(
-        name, static node => node is JsonObject map && map.All(static pair => pair.Value.AsFlag() == true)
-            ? map.Select(static pair => pair.Key).ToArray() : null, "must be an object whose values are all true");
+    /// <summary>Reads the keys whose value is true. Some clients write false or null for the others.</summary>
+    public string[]? Set(string name)
+    {
+        var map = Map(name);
+        if (map?.Any(static pair => pair.Value is not null && pair.Value.AsFlag() is null) == true)
+        {
+            Refuse(name, "must be an object whose values are all true");
+            return null;
+        }
+
+        return map?.Where(static pair => pair.Value.AsFlag() == true).Select(static pair => pair.Key).ToArray();
+    }
 
     /// <summary>Accepts these fields with any value.</summary>
     public void Ignore(Func<string, bool> isIgnored) =>

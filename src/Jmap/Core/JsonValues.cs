@@ -28,6 +28,9 @@ internal static partial class JsonValues
         node.AsText() is { } text && DateSyntax().IsMatch(text)
         && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out var date) ? date : null;
 
+    /// <summary>Also accepts an empty array, which PHP writes for an empty map.</summary>
+    public static JsonObject? AsMap(this JsonNode? node) => node is JsonArray { Count: 0 } ? [] : node as JsonObject;
+
     public static string[]? AsTexts(this JsonNode? node) =>
         node is JsonArray array && array.Select(AsText).OfType<string>().ToArray() is var texts
         && texts.Length == array.Count ? texts : null;

@@ -5,7 +5,11 @@ using MailCluster.Jmap.Http;
 namespace MailCluster.Jmap.Core;
 
 /// <summary>A method call or its response (RFC 8620 §3.2).</summary>
-internal sealed record Invocation(string Name, JsonObject Arguments, string Id);
+internal sealed record Invocation(string Name, JsonObject Arguments, string Id)
+{
+    /// <summary>It stays true after the reference has been resolved.</summary>
+    public bool HasReferencedIds { get; } = Arguments.ContainsKey("#ids");
+}
 
 /// <summary>The Request object (RFC 8620 §3.3).</summary>
 internal sealed record ParsedRequest(string[] Using, Invocation[] Calls, JsonObject? CreatedIds);

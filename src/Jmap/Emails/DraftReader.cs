@@ -45,7 +45,8 @@ internal sealed partial class DraftReader(JsonFields email)
         var root = email.Map("bodyStructure") is { } tree ? ReadPart(tree, "bodyStructure") : null;
         foreach (var name in (string[])["textBody", "htmlBody", "attachments"])
         {
-            RefuseIf(root is not null && email.Node(name) is not null, email, name, "cannot accompany bodyStructure");
+            var isGiven = email.Node(name) is not (null or JsonArray { Count: 0 });
+            RefuseIf(root is not null && isGiven, email, name, "cannot accompany bodyStructure");
         }
 
         // Twake Mail sets this to ask for a read receipt. Only the receiving server may write the field.
@@ -158,7 +159,7 @@ internal sealed partial class DraftReader(JsonFields email)
         DraftPart? ReadBody(string property, string type)
         {
             var parts = email.Objects(property);
-            RefuseIf(parts is { Length: not 1 }, email, property, "must have exactly one part");
+            RefuseIf(parts is { Length: > 1 }, email, property, "must have exactly one part");
             return parts is [var only] ? ReadPart(only, property, type) : null;
         }
     }
@@ -172,8 +173,8 @@ internal sealed partial class DraftReader(JsonFields email)
         var fields = new JsonFields(json);
         var (partId, blobId, header) = (fields.Text("partId"), fields.Text("blobId"), ReadHeader(fields, null));
 
-        // Clients forward an attachment as Email/get has described it, with its partId in the old message.
-        partId = property == "attachments" && blobId is not null && !_values.ContainsKey(partId ?? "") ? null : partId;
+        // Clients repeat a part as Email/get has described it, with its partId in the old message.
+        partId = blobId is not null && !_values.ContainsKey(partId ?? "") ? null : partId;
         var children = fields.Objects("subParts") is [_, ..] subParts ? ReadParts(subParts, property) : null;
         var type = ReadType(fields, header, requiredType
             ?? (children is not null ? "multipart/mixed"
@@ -188,11 +189,10 @@ internal sealed partial class DraftReader(JsonFields email)
         RefuseIf(
             type.IsMimeType("multipart", "*") == (children is null), fields, "subParts",
             "is required for a multipart, and not allowed for other types");
-        RefuseIf(fields.Number("size") is not null && partId is not null, fields, "size", "cannot accompany partId");
+        _ = fields.Number("size");
         if (partId is not null)
         {
             RefuseIf(text is null, fields, "partId", "is missing in bodyValues");
-            RefuseIf(json["charset"] is not null, fields, "charset", "cannot accompany partId");
             type.Charset = type.IsMimeType("text", "*") ? "utf-8" : null;
         }
 

@@ -9,6 +9,9 @@ namespace MailCluster.Jmap.Emails;
 /// <summary>Email/get (RFC 8621 §4.2) and Email/parse (§4.9).</summary>
 internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs) : JmapFeature
 {
+    /// <summary>A client's first screen fetches all Emails of the listed threads (RFC 8621 §4.10).</summary>
+    private const int ReferencedIdsMax = 100 * IndexStep.ThreadMax;
+
     private static readonly JmapError TooMany = JmapError.TooManyObjects(CoreFeature.MaxObjectsInGet);
 
     public override IEnumerable<JmapMethod> Methods =>
@@ -28,7 +31,7 @@ internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs) : J
     {
         var get = new GetCall(call, EmailProjection.GetDefaults, isKnown: static _ => true);
         var projection = new EmailProjection(call, get.Properties);
-        if (get.Check() is { } error)
+        if (get.Check(call.HasReferencedIds ? ReferencedIdsMax : CoreFeature.MaxObjectsInGet) is { } error)
         {
             return error;
         }
@@ -37,7 +40,7 @@ internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs) : J
         var (_, ids) = await call.ReadAsync(account, reader => get.Ids is null
             ? reader.ListEmailIdsAsync(CoreFeature.MaxObjectsInGet + 1)
             : new([.. get.Ids.Select(Ids.Email).OfType<BodyId>()]));
-        if (ids.Length > CoreFeature.MaxObjectsInGet)
+        if (get.Ids is null && ids.Length > CoreFeature.MaxObjectsInGet)
         {
             return TooMany;
         }
@@ -50,17 +53,24 @@ internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs) : J
         }
 
         var (_, found) = await call.FindEmailsAsync(account, ids);
-        var emails = ids.Where(found.ContainsKey).Select(id => found[id]).ToArray();
-        var list = new List<JsonObject>(emails.Length);
-        await contents.ReadAsync(
-            Array.ConvertAll(emails, static email => email.Message), projection.Needs,
-            async (index, content) =>
-            {
-                list.Add(await projection.BuildAsync(
-                    BlobIds.OfMessage(emails[index].Id), content, name => MetadataOf(emails[index], name)));
-                return projection.Fits;
-            },
-            call.Request.Aborted);
+        var list = new List<JsonObject>(found.Count);
+
+        // The cache of parsed messages must hold all of a batch.
+        var batches = ids.Where(found.ContainsKey).Select(id => found[id]).Chunk(CoreFeature.MaxObjectsInGet);
+        foreach (var emails in batches.TakeWhile(_ => projection.Fits))
+        {
+            await contents.ReadAsync(
+                Array.ConvertAll(emails, static email => email.Message), projection.Needs,
+                async (index, content) =>
+                {
+                    var email = emails[index];
+                    list.Add(await projection.BuildAsync(
+                        BlobIds.OfMessage(email.Id), content, name => MetadataOf(email, name)));
+                    return projection.Fits;
+                },
+                call.Request.Aborted);
+        }
+
         return projection.TryReserve() ? get.Respond(account.EmailState, list) : JmapError.ResponseTooLarge;
     }
 

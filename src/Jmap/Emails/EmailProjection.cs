@@ -64,7 +64,8 @@ internal sealed class EmailProjection
         (string, HeaderProperty?)[] Read(
             string argument, string[] names, Func<string, HeaderProperty?> parse, string[] known, string further)
         {
-            var read = names.Distinct().Take(PropertiesMax + 1).Select(name => (name, header: parse(name))).ToArray();
+            var read = names.Distinct().Take(PropertiesMax + 1)
+                .Select(name => (name, header: parse(name) ?? HeaderProperty.ParseAsText(name))).ToArray();
             var unknown = Array.Find(read, one =>
                 one.header is null && one.name != "headers" && one.name != further && !known.Contains(one.name)).name;
             if (unknown is not null || read.Length > PropertiesMax)

@@ -53,6 +53,11 @@ internal sealed record HeaderProperty(string Field, HeaderForm Form, bool IsAll 
     public static HeaderProperty? OfEmail(string property) =>
         Named.TryGetValue(property, out var named) ? named : Parse(property);
 
+    /// <summary>Accepts the text form of any field. It is only for reading, as encoding breaks a syntax.</summary>
+    public static HeaderProperty? ParseAsText(string property) =>
+        property.Split(':', 5) is ["header", var name, "asText", .. ([] or ["all"]) and var rest]
+        && Parse($"header:{name}") is not null ? new(name, HeaderForm.Text, IsAll: rest.Length > 0) : null;
+
     /// <summary>Returns null for any other property, and for a form that the field must not have.</summary>
     public static HeaderProperty? Parse(string property)
     {

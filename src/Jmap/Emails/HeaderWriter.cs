@@ -35,6 +35,7 @@ internal static partial class HeaderWriter
             HeaderForm.Text => value.AsText() is { } words ? Encode(words, isPhrase: false) : null,
             HeaderForm.Addresses => Join(value, ", ", Address),
             HeaderForm.GroupedAddresses => Join(value, ", ", Group),
+            HeaderForm.MessageIds when value is JsonValue => Bracketed(value),
             HeaderForm.MessageIds => Join(value, " ", Bracketed),
             HeaderForm.URLs => Join(value, ", ", Bracketed),
 
