@@ -5,7 +5,22 @@ namespace MailCluster.Messages;
 /// <summary>Divides the parts of a message into its body and its attachments, as RFC 8621 §4.1.4 suggests.</summary>
 internal sealed class BodyParts
 {
-    public BodyParts(OutlinePart root) => Divide([root], "multipart/mixed", isInAlternative: false, Text, Html);
+    /// <summary>A smaller picture inside HTML is taken for a logo.</summary>
+    private const int EmbeddedPhotoOctetsMin = 128 * 1024;
+
+    private readonly bool _attachesPhotos;
+    private readonly bool _hasHtml;
+
+    /// <param name="attachesPhotos">Moves photos from the body, where clients miss them, to the attachments.</param>
+    public BodyParts(OutlinePart root, bool attachesPhotos)
+    {
+        _attachesPhotos = attachesPhotos;
+        _hasHtml = Leaves(root).Any(static part => part is { Type: "text/html", Disposition: not "attachment" });
+        Divide([root], "multipart/mixed", isInAlternative: false, Text, Html);
+    }
+
+    /// <summary>The message has a picture, video or recording that is not a decoration of its HTML.</summary>
+    public bool HasPhoto { get; private set; }
 
     /// <summary>The parts to show if plain text is preferred.</summary>
     public List<OutlinePart> Text { get; } = [];
@@ -29,6 +44,13 @@ internal sealed class BodyParts
 
     private static bool IsMedia(OutlinePart part) => part.Type.Split('/')[0] is "image" or "audio" or "video";
 
+    private bool IsPhoto(OutlinePart media, string parent)
+    {
+        var mayBeEmbedded = _hasHtml && (parent == "multipart/related" || media.Cid.Length + media.Location.Length > 0);
+        var isDrawing = media.Type is "image/png" or "image/gif" or "image/svg+xml";
+        return !mayBeEmbedded || (!isDrawing && media.Size >= EmbeddedPhotoOctetsMin);
+    }
+
     private void Divide(
         IEnumerable<OutlinePart> parts, string parent, bool isInAlternative, List<OutlinePart>? text,
         List<OutlinePart>? html)
@@ -38,11 +60,14 @@ internal sealed class BodyParts
         foreach (var (index, part) in parts.Index())
         {
             var (isPlain, isHtml, isMedia) = (part.Type == "text/plain", part.Type == "text/html", IsMedia(part));
+            var isPhoto = isMedia && IsPhoto(part, parent);
+            HasPhoto |= isPhoto;
             if (part.Number == 0)
             {
                 Divide(part.Parts, part.Type, isInAlternative || part.Type == alternative, text, html);
             }
             else if (part.Disposition == "attachment" || !(isPlain || isHtml || isMedia)
+                || (isPhoto && _attachesPhotos && text is not null && html is not null)
                 || (index > 0 && (parent == "multipart/related" || (!isMedia && part.Name.Length > 0))))
             {
                 Attachments.Add(part);

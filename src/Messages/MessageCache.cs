@@ -146,7 +146,7 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
         var outline = await OutlineReader.ReadAsync(text).ConfigureAwait(false);
         var octets = outline.CalculateSize();
         var kept = octets <= OctetsMax ? outline
-            : new() { Preview = outline.Preview, HasAttachment = outline.HasAttachment };
+            : new() { Preview = outline.Preview, HasAttachment = outline.HasAttachment, HasPhoto = outline.HasPhoto };
         _outlines.Set(message.Body, kept);
         writer.Keep(new(message.Body, CachedText.Outline, CachedForm.Of(kept)));
         if (octets is > OctetsMax and <= LongOctetsMax)

@@ -48,7 +48,9 @@ internal sealed class OutlineReader
                 ? (await decoder.MeasureAsync(text).ConfigureAwait(false)).Length : part.End - part.Text;
         }
 
-        outline.HasAttachment = new BodyParts(outline.Root).HasAttachment;
+        var parts = new BodyParts(outline.Root, attachesPhotos: false);
+        outline.HasAttachment = parts.HasAttachment;
+        outline.HasPhoto = parts.HasPhoto;
         return outline;
     }
 

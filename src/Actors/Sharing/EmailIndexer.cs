@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Runtime;
 using MailCluster.Shared;
@@ -11,7 +12,7 @@ namespace MailCluster.Actors.Sharing;
 /// Brings the JMAP index of a mailbox up to date when a request needs it, in short transactions (decision 89). Any
 /// node may do that. If two write the same step, one of them fails and reads again.
 /// </summary>
-internal sealed class EmailIndexer(IEmailIndexStore store, IThreadKeys threadKeys)
+internal sealed class EmailIndexer(IEmailIndexStore store, IThreadKeys threadKeys, UpgradeGate upgrade)
 {
     /// <summary>Changes can be calculated across about this many moves and removals of a mailbox.</summary>
     private const int GoneRowsMax = 20_000;
@@ -54,7 +55,7 @@ internal sealed class EmailIndexer(IEmailIndexStore store, IThreadKeys threadKey
                 continue;
             }
 
-            var step = new IndexStep(head, index, delta);
+            var step = new IndexStep(head, index, delta) { AttachesPhotos = upgrade.IsOpen };
             await ThreadAsync(reader.Tenant, owner, step);
             index = step.Apply(mayRescan);
             if (!await store.WriteAsync(owner, index, step))

@@ -2,6 +2,7 @@ using System.Buffers;
 using MailCluster.Actors.Storage;
 using MailCluster.Messages;
 using MailCluster.Messages.Stored;
+using MailCluster.Shared.Mailboxes.Emails;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Jmap.Emails;
@@ -31,6 +32,8 @@ internal sealed record EmailContent(MessageText Text, HeaderReader? Header, Mess
         await text.ReadHeaderAsync(HeaderText.OctetsMax) is { } header
             ? new(text, new(HeaderText.Shorten(header), await CharsetHints.ReadForHeaderAsync(text, header)), outline)
             : null;
+
+    public bool HasAttachment(bool attachesPhotos) => Outline!.HasAttachment || (attachesPhotos && Outline.HasPhoto);
 }
 
 /// <summary>Reads what a call needs of stored messages: from memory, from the stored cache, or in batches.</summary>
@@ -43,16 +46,16 @@ internal sealed class EmailContents(IMailStore store, MessageCache cache)
     private const int WindowOctets = 2 << 20;
 
     /// <summary>Returns "hasAttachment" of each message.</summary>
-    public async ValueTask<bool[]> HaveAttachmentsAsync(
-        IReadOnlyList<FolderMessage> rows, CancellationToken cancellationToken)
+    public async ValueTask<bool[]> HaveAttachmentsAsync(StoredEmail[] emails, CancellationToken cancellationToken)
     {
-        var found = new bool[rows.Count];
+        var found = new bool[emails.Length];
+        var rows = Array.ConvertAll(emails, static email => email.Message);
         await ReadAsync(rows, ContentNeeds.Summary, Note, cancellationToken);
         return found;
 
         ValueTask<bool> Note(int index, EmailContent content)
         {
-            found[index] = content.Outline!.HasAttachment;
+            found[index] = content.HasAttachment(emails[index].AttachesPhotos);
             return new(true);
         }
     }

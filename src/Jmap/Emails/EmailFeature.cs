@@ -1,3 +1,4 @@
+using MailCluster.Actors.Cluster;
 using MailCluster.Jmap.Blobs;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Mailboxes;
@@ -7,7 +8,7 @@ using MailCluster.Shared.Mailboxes.Emails;
 namespace MailCluster.Jmap.Emails;
 
 /// <summary>Email/get (RFC 8621 §4.2) and Email/parse (§4.9).</summary>
-internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs) : JmapFeature
+internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs, UpgradeGate upgrade) : JmapFeature
 {
     /// <summary>A client's first screen fetches all Emails of the listed threads (RFC 8621 §4.10).</summary>
     private const int ReferencedIdsMax = 100 * IndexStep.ThreadMax;
@@ -65,7 +66,7 @@ internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs) : J
                 {
                     var email = emails[index];
                     list.Add(await projection.BuildAsync(
-                        BlobIds.OfMessage(email.Id), content, name => MetadataOf(email, name)));
+                        BlobIds.OfMessage(email.Id), content, email.AttachesPhotos, name => MetadataOf(email, name)));
                     return projection.Fits;
                 },
                 call.Request.Aborted);
@@ -93,7 +94,8 @@ internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs) : J
             if (blob is not null && await blobs.ParseAsync(call, id, blob) is var (open, outline)
                 && await EmailContent.ReadAsync(open(), outline) is { Header.Length: > 2 } content)
             {
-                parsed[id] = await projection.BuildAsync(id, content, name => name == "size" ? blob.Size : null);
+                parsed[id] = await projection.BuildAsync(
+                    id, content, upgrade.IsOpen, name => name == "size" ? blob.Size : null);
             }
             else
             {

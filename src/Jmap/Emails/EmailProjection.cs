@@ -86,10 +86,11 @@ internal sealed class EmailProjection
     public bool TryReserve() => _request.TryReserve(_octets);
 
     /// <param name="metadata">Returns the properties that do not come from the message.</param>
-    public async ValueTask<JsonObject> BuildAsync(string blobId, EmailContent content, Func<string, JsonNode?> metadata)
+    public async ValueTask<JsonObject> BuildAsync(
+        string blobId, EmailContent content, bool attachesPhotos, Func<string, JsonNode?> metadata)
     {
         var email = new JsonObject();
-        var parts = Needs.HasFlag(ContentNeeds.Parts) ? new BodyParts(content.Outline!.Root) : null;
+        var parts = Needs.HasFlag(ContentNeeds.Parts) ? new BodyParts(content.Outline!.Root, attachesPhotos) : null;
         foreach (var (name, header) in _properties)
         {
             _octets += PropertyOctets + name.Length;
@@ -98,7 +99,7 @@ internal sealed class EmailProjection
             {
                 "blobId" => blobId,
                 "preview" => Count(content.Outline!.Preview),
-                "hasAttachment" => content.Outline!.HasAttachment,
+                "hasAttachment" => content.HasAttachment(attachesPhotos),
                 "bodyStructure" => await BuildPartAsync(blobId, content, content.Outline!.Root),
                 "textBody" => await BuildPartsAsync(blobId, content, parts!.Text),
                 "htmlBody" => await BuildPartsAsync(blobId, content, parts!.Html),

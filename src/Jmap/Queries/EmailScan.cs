@@ -42,8 +42,7 @@ internal sealed class EmailScan(
         foreach (var some in emails.Chunk(MessageCache.LookupMax / 4))
         {
             await TakeTurnAsync();
-            var have = await contents.HaveAttachmentsAsync(
-                Array.ConvertAll(some, static email => email.Message), CancellationToken.None);
+            var have = await contents.HaveAttachmentsAsync(some, CancellationToken.None);
             selected.AddRange(some.Where((_, index) => have[index] == wanted));
         }
 

@@ -35,6 +35,12 @@ internal sealed record IndexedRow(
     long Number, FolderId Folder, Uid Uid, BodyId Body, long Thread, long Received, MessageAttributes Flags,
     long Created, long Changed, long Gone)
 {
+    /// <summary>
+    /// Whether inline photos count as attachments, which they did not in 0.8.0. Clients cache the result for ever, so
+    /// this is decided when the Email is first indexed.
+    /// </summary>
+    public bool AttachesPhotos { get; init; }
+
     public bool ExistedAt(long modSeq) => Created <= modSeq && (Gone == 0 || Gone > modSeq);
 }
 

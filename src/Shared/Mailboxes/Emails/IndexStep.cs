@@ -41,6 +41,7 @@ internal sealed class IndexStep
     // These hold the threads that the step touches: their rows by number, and the thread of each body.
     private readonly Dictionary<long, IndexedRow> _live = [];
     private readonly Dictionary<BodyId, long> _threads = [];
+    private readonly Dictionary<BodyId, bool> _attachesPhotos = [];
     private readonly Dictionary<(long Number, Uid Uid, long Created), IndexedRow> _written = [];
 
     /// <param name="head">It must come from the same snapshot as the delta.</param>
@@ -75,6 +76,9 @@ internal sealed class IndexStep
         Know(delta.Related);
     }
 
+    /// <summary>The value of <see cref="IndexedRow.AttachesPhotos"/> for Emails that are new to the index.</summary>
+    public bool AttachesPhotos { get; init; }
+
     /// <summary>The messages that must be passed to <see cref="Thread"/>.</summary>
     public IEnumerable<FolderMessage> Unthreaded => _messages.Where(IsVisible).Select(static row => row.Message)
         .Where(message => !_threads.ContainsKey(message.Body)).DistinctBy(static message => message.Body);
@@ -90,6 +94,7 @@ internal sealed class IndexStep
         foreach (var row in rows)
         {
             _threads[row.Body] = row.Thread;
+            _attachesPhotos[row.Body] = row.AttachesPhotos;
             if (row.Gone == 0)
             {
                 _live[row.Number] = row;
@@ -189,7 +194,10 @@ internal sealed class IndexStep
             Folder(found.Folder).Delivered = isNewEmail ? now : Folder(found.Folder).Delivered;
             Write(_live[number] = new(
                 number, found.Folder, message.Uid, message.Body, _threads[message.Body], message.InternalDate,
-                message.Flags, now, now, Gone: 0));
+                message.Flags, now, now, Gone: 0)
+            {
+                AttachesPhotos = _attachesPhotos.GetValueOrDefault(message.Body, AttachesPhotos),
+            });
         }
     }
 

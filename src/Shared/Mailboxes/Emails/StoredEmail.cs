@@ -5,12 +5,19 @@ namespace MailCluster.Shared.Mailboxes.Emails;
 
 /// <summary>One copy of an Email, which IMAP shows as a message.</summary>
 /// <param name="Keywords">The IMAP keywords of this copy, as they are stored.</param>
-internal readonly record struct EmailRow(FolderId Folder, FolderMessage Message, ImmutableArray<string> Keywords);
+internal readonly record struct EmailRow(FolderId Folder, FolderMessage Message, ImmutableArray<string> Keywords)
+{
+    /// <inheritdoc cref="IndexedRow.AttachesPhotos"/>
+    public bool AttachesPhotos { get; init; }
+}
 
 /// <summary>A JMAP Email: the messages of one mailbox that have the same body, and that a caller may read.</summary>
 internal sealed record StoredEmail(BodyId Id, long Thread, ImmutableArray<EmailRow> Rows)
 {
     public FolderMessage Message => Rows[0].Message;
+
+    /// <inheritdoc cref="IndexedRow.AttachesPhotos"/>
+    public bool AttachesPhotos => Rows[0].AttachesPhotos;
 
     public uint Size => Message.WireOctets;
 

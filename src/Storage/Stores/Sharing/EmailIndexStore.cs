@@ -14,6 +14,9 @@ namespace MailCluster.Storage.Stores.Sharing;
 /// </remarks>
 internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
 {
+    /// <summary>The bit of email_row.flags for <see cref="IndexedRow.AttachesPhotos"/>.</summary>
+    private const long PhotosBit = 1 << 30;
+
     private const string Columns =
         "r.number, r.folder, r.uid, r.body, r.thread, r.received, r.flags, r.created, r.changed, r.gone";
 
@@ -38,12 +41,12 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         + "ORDER BY modseq LIMIT $2) t LEFT JOIN email_row r ON r.mailbox = t.mailbox AND r.uid = t.uid "
         + "AND r.folder = t.folder AND r.gone = 0";
 
-    private const string ThreadOfBody =
-        "(SELECT thread FROM email_row e WHERE e.body = m.body AND e.mailbox + 0 = $1 LIMIT 1)";
+    private const string RowOfBody = "FROM email_row e WHERE e.body = m.body AND e.mailbox + 0 = $1 LIMIT 1";
+    private const string ThreadOfBody = $"(SELECT thread {RowOfBody})";
 
     /// <summary>8 is \Deleted. The messages of an unfinished COPY are left out too.</summary>
     private const string Emails =
-        $"SELECT {FolderStore.MessageColumns}, folder, {ThreadOfBody} FROM message m "
+        $"SELECT {FolderStore.MessageColumns}, folder, {ThreadOfBody}, (SELECT e.flags {RowOfBody}) FROM message m "
         + "WHERE mailbox + 0 = $1 AND flags & 8 = 0 "
         + "AND (NOT EXISTS (SELECT 1 FROM unfinished_copy WHERE mailbox = $1) OR uid < "
         + $"(SELECT {VisibleFolder.UidNext} FROM {VisibleFolder.Tables} WHERE f.mailbox = $1 AND f.id = m.folder)) ";
@@ -135,7 +138,8 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
                 Of("mailbox", _ => owner.Value), Of("number", static row => row.Number),
                 Of("folder", static row => row.Folder.Value), Of("uid", static row => row.Uid.Value),
                 Of("body", static row => row.Body.Value), Of("thread", static row => row.Thread),
-                Of("received", static row => row.Received), Of("flags", static row => (long)row.Flags),
+                Of("received", static row => row.Received),
+                Of("flags", static row => (long)row.Flags | (row.AttachesPhotos ? PhotosBit : 0)),
                 Of("created", static row => row.Created), Of("changed", static row => row.Changed),
                 Of("gone", static row => row.Gone),
             ],
@@ -187,7 +191,8 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         var keywords = FolderStore.KeywordsOf(owner);
         var messages = new SqlLookup<(long Thread, EmailRow Row)>(
             areThreads ? EmailsOfThreads : Emails + "AND body = ANY ($2)",
-            static row => (row.NumberOrNull(12) ?? 0, ReadMessage(row)), owner.Value, ids);
+            static row => (row.NumberOrNull(12) ?? 0, ReadMessage(row) with { AttachesPhotos = HasPhotosBit(row, 13) }),
+            owner.Value, ids);
         var modSeq = await RunWithModSeqAsync(owner, messages, keywords).ConfigureAwait(false);
         var rows = messages.Rows.Where(static found => found.Thread != 0).Select(found =>
             (found.Thread, found.Row with { Keywords = found.Row.Message.AllKeywords.NamesIn(keywords.Rows) }));
@@ -257,7 +262,12 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
 
     private static IndexedRow ReadRow(ISqlRow row) => new(
         row.Number(0), new((int)row.Number(1)), new((uint)row.Number(2)), new(row.Number(3)), row.Number(4),
-        row.Number(5), (MessageAttributes)row.Number(6), row.Number(7), row.Number(8), row.Number(9));
+        row.Number(5), (MessageAttributes)(row.Number(6) & ~PhotosBit), row.Number(7), row.Number(8), row.Number(9))
+    {
+        AttachesPhotos = HasPhotosBit(row, 6),
+    };
+
+    private static bool HasPhotosBit(ISqlRow row, int column) => (row.NumberOrNull(column) & PhotosBit) > 0;
 
     private ValueTask<ImmutableArray<T>> LookUpAsync<T>(string sql, Func<ISqlRow, T> read, params object[] values) =>
         engine.ReadByIndexAsync(session => session.LookUpAsync(sql, read, values), CancellationToken.None);
