@@ -1,8 +1,9 @@
 using System.Text;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Jmap.Emails;
 
-/// <summary>Marks the words of a search in a text, as HTML (RFC 8621 §5). It matches as IMAP's SEARCH does.</summary>
+/// <summary>Marks the words of a search in a text, as HTML (RFC 8621 §5). It matches as Email/query does.</summary>
 internal sealed class Highlighter(IEnumerable<string> words)
 {
     private const int PreviewOctetsMax = 255;
@@ -22,7 +23,11 @@ internal sealed class Highlighter(IEnumerable<string> words)
     public bool HasWords => _words.Length > 0;
 
     /// <summary>Returns the whole text, or null if it has no match.</summary>
-    public string? MarkAll(string text) => FindFirst(text) is null ? null : Mark(text, 0, int.MaxValue);
+    public string? MarkAll(string text)
+    {
+        text = FindFirst(text) is null ? Normalize(text) : text;
+        return FindFirst(text) is null ? null : Mark(text, 0, int.MaxValue);
+    }
 
     /// <summary>Returns the section around the first match, or null if there is none.</summary>
     public string? MarkSection(string text)
@@ -38,8 +43,7 @@ internal sealed class Highlighter(IEnumerable<string> words)
         return Mark(text, start, PreviewOctetsMax);
     }
 
-    private static string Normalize(string text) =>
-        HeaderReader.Compose(string.Join(' ', text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)));
+    private static string Normalize(string text) => HeaderReader.Compose(UnwrappedText.Of(text).Trim());
 
     private int? FindFirst(string text) =>
         _words.Min(word => text.IndexOf(word, StringComparison.OrdinalIgnoreCase) is >= 0 and var at ? at : (int?)null);

@@ -150,9 +150,9 @@ internal sealed record EmailFilter(
 
         return keys;
 
-        static SearchKey InField(string name, string word) => new SearchKey.Field(name.ToUpperInvariant(), word);
+        static SearchKey InField(string name, string word) => new SearchKey.Phrase(name.ToUpperInvariant(), word);
 
-        static SearchKey InBody(string word) => new SearchKey.Contains(word, WithHeader: false);
+        static SearchKey InBody(string word) => new SearchKey.Phrase(null, word);
 
         IEnumerable<string> Words(string name, string? text)
         {

@@ -13,7 +13,8 @@ internal static partial class SearchWords
             : match.Value is [_, .., '*'] ? match.Value[..^1] : match.Value)
         .Where(static word => word.Length > 0).Distinct();
 
-    [GeneratedRegex(@"""(?<1>(?>\\.|[^""\\])*)""|'(?<1>(?>\\.|[^'\\])*)'|\S+")]
+    /// <summary>The keyboards of phones write typographic quotes.</summary>
+    [GeneratedRegex(@"""(?<1>(?>\\.|[^""\\])*)""|'(?<1>(?>\\.|[^'\\])*)'|[“„«](?<1>[^“”„«»]*)[”“»]|\S+")]
     private static partial Regex PhraseOrWord();
 
     [GeneratedRegex(@"\\(['""\\])")]

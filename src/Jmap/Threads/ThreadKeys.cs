@@ -79,6 +79,14 @@ internal sealed class ThreadKeys(MessageSearch search, MessageCache cache, IMail
         var letters = string.Concat(subject.Where(static letter => !char.IsWhiteSpace(letter)));
         string?[] ids =
             [own, .. MessageOrder.MessageIds(text.FirstRaw("In-Reply-To")).Take(4), .. references.Reverse()];
-        return [.. ids.OfType<string>().Distinct().Select(id => (message.Body, EmailIndex.Hash($"{letters} {id}")))];
+
+        // The links that 0.8.0 has stored, and those that it looks for, have the prefixes of other languages.
+        string[] subjects = [letters, ThreadSubject.WithoutPrefixes(letters)];
+        return
+        [
+            .. from id in ids.OfType<string>().Distinct()
+               from form in subjects.Distinct()
+               select (message.Body, EmailIndex.Hash($"{form} {id}")),
+        ];
     }
 }

@@ -161,4 +161,30 @@ public abstract record SearchKey
 
         public override bool LooksOnlyAt(Func<string, bool> fields) => false;
     }
+
+    /// <summary>Finds words in their order, with any white space between them (RFC 8621 §4.4.1).</summary>
+    /// <param name="Name">The header field to search, or null for the body.</param>
+    internal sealed record Phrase(string? Name, string Text) : SearchKey
+    {
+        public string Text { get; } = UnwrappedText.Of(ComposedText.Of(Text));
+
+        public override SearchDepth Depth => Name is null ? SearchDepth.Body : SearchDepth.Header;
+
+        private string[] Words => field ??= Text.Split(' ');
+
+        private string LongestWord => field ??= Words.MaxBy(static word => word.Length)!;
+
+        public override bool Matches(FolderView view, int place, ISearchedText? text) =>
+            Name is null ? IsIn(text!.Body!) : text!.Field(Name).Any(IsIn);
+
+        /// <summary>The index has the white space as it was sent, so only the terms inside words are certain.</summary>
+        public override TermQuery NeededTerms() =>
+            Words.Aggregate(TermQuery.Any, static (all, word) => all.And(TermQuery.Of(word)));
+
+        public override bool LooksOnlyAt(Func<string, bool> fields) => Name is not null && fields(Name);
+
+        private bool IsIn(string value) => value.Contains(Text, StringComparison.OrdinalIgnoreCase)
+            || (Words.Length > 1 && value.Contains(LongestWord, StringComparison.OrdinalIgnoreCase)
+                && UnwrappedText.Of(value).Contains(Text, StringComparison.OrdinalIgnoreCase));
+    }
 }
