@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Text;
@@ -9,8 +10,8 @@ namespace MailCluster.Messages;
 
 /// <summary>The decoded header and body text of a message, which SEARCH matches against.</summary>
 /// <param name="charset">A hint from <see cref="CharsetHints.ReadForHeaderAsync"/>.</param>
-internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body = null, string? charset = null)
-    : ISearchedText
+internal sealed partial class SearchedMessage(
+    ReadOnlyMemory<byte> header, string? body = null, string? charset = null) : ISearchedText
 {
     /// <summary>The maximum number of stored text bytes that are searched in one message.</summary>
     private const int OctetsMax = 4 * 1024 * 1024;
@@ -109,6 +110,12 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
                 {
                     var words = await tree.ReadTextAsync(part, left).ConfigureAwait(false);
                     texts.Add(fields.Is("text", "html") ? HtmlText.Of(words, withLinks: true) : words);
+                    if ("yes".Equals(PartHeader.Find(fields.Parameters, "delsp"), StringComparison.OrdinalIgnoreCase))
+                    {
+                        // Such a text may be broken inside words (RFC 3676 §4.2). Both forms are searched.
+                        texts.Add(SoftLineBreak().Replace(words, ""));
+                    }
+
                     left -= (int)Math.Min(tree.OctetsOf(part), left);
                 }
                 else if (part is MimeKit.MessagePart { Message: { } message })
@@ -128,6 +135,9 @@ internal sealed class SearchedMessage(ReadOnlyMemory<byte> header, string? body 
             return MailText.Decode(octets, null, CharsetHints.OfHeader(header));
         }
     }
+
+    [GeneratedRegex(@" \r?\n>* ?")]
+    private static partial Regex SoftLineBreak();
 
     private sealed record DecodedField(string Name, string[] Values);
 }

@@ -118,7 +118,7 @@ internal static partial class HeaderWriter
 
         // An unfinished address must not become two, or swallow the next one.
         var written = SingleAddress().IsMatch(email) ? email : MimeUtils.Quote(email);
-        if (written.Split(' ').Any(static word => Encoding.UTF8.GetByteCount(word) > AddressOctetsMax))
+        if (FoldingPoint().Split(written).Any(static word => Encoding.UTF8.GetByteCount(word) > AddressOctetsMax))
         {
             return $"{Encode($"{name} {email}".Trim(), isPhrase: true)} <>";
         }
