@@ -132,6 +132,36 @@ public sealed class OvertakenRequestTests(SqliteIndexNode node)
         }
     }
 
+    [Theory]
+    [InlineData("""{"filter": {"subject": "topic"}}""")]
+    [InlineData("""{"filter": {"notKeyword": "$seen"}}""")]
+    public async Task A_search_finds_an_Email_that_was_moved_to_a_new_Mailbox(string query)
+    {
+        using var box = await AddAsync(node);
+        var id = await box.AppendAsync(Reply(1));
+        var request = await BeginRequestAsync(box);
+        await box.ImapAsync("CREATE Work", "MOVE 1 Work");
+
+        Assert.Equal([id], Texts((await CallAsync(request, "Email/query", query))["ids"]));
+    }
+
+    [Fact]
+    public async Task A_copy_finds_an_original_that_was_moved_to_a_new_Mailbox()
+    {
+        using var box = await AddAsync(node);
+        await node.AppendAsync(box.Bob.Address, "Open", ["open"]);
+        await node.OkAsync($"share add {box.Bob.Address} {box.Ann.Address} --folder INBOX --level write");
+        var copy = new { id = await box.AppendAsync(Reply(1)), mailboxIds = new { F1 = true } };
+        var request = await BeginRequestAsync(box);
+        await box.ImapAsync("CREATE Work", "MOVE 1 Work");
+
+        var result = await CallAsync(
+            request, "Email/copy",
+            new { accountId = box.Bob.AccountId, fromAccountId = box.Account, create = new { copy } });
+
+        Assert.Equal(copy.id, (string?)result["created"]?["copy"]?["id"]);
+    }
+
     [Fact]
     public async Task Destroying_an_Email_includes_its_copy_in_a_new_Mailbox()
     {

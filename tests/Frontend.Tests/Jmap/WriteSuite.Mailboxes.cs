@@ -131,6 +131,47 @@ public abstract partial class WriteSuite
             await bob.ErrorAsync("Mailbox/set", Json($"'accountId':'{ann.AccountId}','destroy':['F1']")));
     }
 
+    [Fact]
+    public async Task Each_change_of_a_shared_commit_sees_the_earlier_ones()
+    {
+        using var ann = await nodes.NewUserAsync();
+        var set = await MailboxesAsync(
+            ann, "'create':('a':('name':'a','role':'important'),'b':('name':'b','role':'important'),"
+            + "'c':('name':'b','sortOrder':4)),'update':('F2':('parentId':'F3','name':'x'),'F3':('name':'y'),"
+            + "'F4':('parentId':'F5'),'F5':('parentId':'F4'),'F6':('name':'y'))");
+
+        Assert.Equal(
+            ("invalidProperties", "invalidProperties", "alreadyExists"),
+            (ErrorOf(set, "b"), ErrorOf(set, "F5"), ErrorOf(set, "F6")));
+        Assert.Equal("b   4 true", await DescribeAsync(ann, (string)set["created"]!["c"]!["id"]!));
+        Assert.Equal("x F3 archive 0 true", await DescribeAsync(ann, "F2"));
+        using var imap = await nodes.ImapAsync(ann);
+        Assert.Matches(@"\\Important.* ""?a\b", await imap.ImapAsync("LIST (SPECIAL-USE) \"\" *"));
+    }
+
+    [Fact]
+    public async Task Hundreds_of_Mailboxes_are_created_renamed_and_destroyed_with_few_reads_of_the_account()
+    {
+        const string indexWrites = "SELECT version FROM email_index WHERE mailbox = $1";
+        using var ann = await nodes.NewUserAsync();
+        var email = await ImportAsync(ann);
+        var before = await NumberAsync(ann, indexWrites);
+        var create = Enumerable.Range(0, 600)
+            .ToDictionary(n => $"c{n}", n => new { name = $"n{n}", parentId = n < 10 ? null : $"#c{n % 10}" });
+
+        var made = (await ann.CallAsync("Mailbox/set", new { create }))["created"]!.AsObject();
+        var update = made.ToDictionary(one => (string)one.Value!["id"]!, one => new { name = one.Key });
+        await UpdateAsync(ann, email, $"'mailboxIds':({string.Join(',', update.Keys.Select(id => $"'{id}':true"))})");
+        Assert.Equal(600, (await ann.CallAsync("Mailbox/set", new { update }))["updated"]!.AsObject().Count);
+        Assert.Equal($"c599 {made["c9"]!["id"]}  0 true", await DescribeAsync(ann, (string)made["c599"]!["id"]!));
+        await ann.CallAsync("Mailbox/set", new { destroy = update.Keys.Skip(590), onDestroyRemoveEmails = true });
+        await ann.CallAsync("Email/set", new { destroy = new[] { email } });
+        await ann.CallAsync("Mailbox/set", new { destroy = update.Keys });
+
+        Assert.Equal(6, (await ann.CallAsync("Mailbox/query"))["ids"]!.AsArray().Count);
+        Assert.InRange(await NumberAsync(ann, indexWrites) - before, 3, 25);
+    }
+
     private static Task<JsonNode> MailboxesAsync(JmapClient user, string fields) =>
         CallAsync(user, "Mailbox/set", fields);
 

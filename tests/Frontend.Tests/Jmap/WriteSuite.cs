@@ -55,16 +55,31 @@ public abstract partial class WriteSuite(WriteNodes nodes)
     }
 
     [Fact]
-    public async Task A_keyword_may_have_255_characters_and_only_null_removes_it()
+    public async Task A_keyword_may_have_255_characters_and_null_removes_it()
     {
         using var ann = await nodes.NewUserAsync();
         var (id, word) = (await ImportAsync(ann), new string('k', 255));
         Assert.Null(await UpdateAsync(ann, id, $"'keywords':('{word}':true,'$seen':true)"));
         Assert.Equal("invalidProperties", await UpdateAsync(ann, id, $"'keywords/{word}k':true"));
-        Assert.Equal("invalidProperties", await UpdateAsync(ann, id, "'keywords':('$seen':false)"));
+        Assert.Equal("invalidProperties", await UpdateAsync(ann, id, "'keywords':('$seen':0)"));
         Assert.Equal("invalidProperties", await UpdateAsync(ann, id, "'mailboxIds/F1':false"));
         Assert.Null(await UpdateAsync(ann, id, "'keywords/$seen':null"));
         Assert.Equal($"F1 | {word}", await ShowAsync(ann, id));
+    }
+
+    [Theory]
+    [InlineData("'keywords/$seen':false,'keywords/other':false", "F1 F2 | x")]
+    [InlineData("'keywords':('$seen':false,'x':null,'y':true)", "F1 F2 | y")]
+    [InlineData("'keywords':[]", "F1 F2 | ")]
+    [InlineData("'mailboxIds/F1':false", "F2 | $seen x")]
+    [InlineData("'mailboxIds':('F1':false,'F3':true)", "F3 | $seen x")]
+    public async Task False_removes_a_keyword_or_a_Mailbox(string patch, string expected)
+    {
+        using var ann = await nodes.NewUserAsync();
+        var id = await ImportAsync(ann, "'F1':true,'F2':true");
+        await UpdateAsync(ann, id, "'keywords':('$seen':true,'x':true)");
+        Assert.Null(await UpdateAsync(ann, id, patch));
+        Assert.Equal(expected, await ShowAsync(ann, id));
     }
 
     [Theory]
@@ -73,7 +88,7 @@ public abstract partial class WriteSuite(WriteNodes nodes)
     [InlineData("'mailboxIds/F999':true", "invalidProperties")]
     [InlineData("'keywords/a b':true", "invalidProperties")]
     [InlineData("'keywords/a':1", "invalidProperties")]
-    [InlineData("'keywords/a':false", "invalidProperties")]
+    [InlineData("'keywords/a':'false'", "invalidProperties")]
     [InlineData("'subject':'other'", "invalidProperties")]
     [InlineData("'size':null", "invalidProperties")]
     [InlineData("'colour':1", "invalidProperties")]

@@ -97,6 +97,14 @@ public sealed class PostgresJmapRoundTripTests(CountedNode node) : IClassFixture
     }
 
     [Fact]
+    public async Task An_update_with_nothing_to_write_reads_the_account_once()
+    {
+        await ShowAsync();
+        var update = new JsonObject { [Newest] = new JsonObject { ["keywords/$seen"] = null } };
+        await node.AssertAtMostAsync(2, () => _client.CallAsync("Email/set", new { update }));
+    }
+
+    [Fact]
     public async Task A_list_reads_what_another_node_has_cached_in_one_round_trip()
     {
         var ids = await CacheInStoreAsync();

@@ -29,6 +29,7 @@ public abstract class BlobNode(bool hasObjects) : ManagedNode(isCluster: hasObje
     {
         (settings["Jmap:Enabled"], settings["Jmap:AllowPlainHttp"]) = ("true", "true");
         settings["Jmap:MaxUploadSize"] = $"{UploadMax}";
+        settings["Quota:KeepRemovedMessages"] = "00:00:00";
         if (settings.ContainsKey("Store:MasterKeyFile"))
         {
             (settings["Store:Objects:Directory"], settings["Store:Objects:CacheSize"]) = (Bucket, "0");
@@ -200,6 +201,56 @@ public abstract class BlobSuite(BlobNode node)
 
         Assert.NotNull(await ann.ReadBlobAsync(responses[0]![1]!["copied"]![blobIds[0]]));
         Same("'overQuota'", responses[4]![1]!["notCopied"]![blobIds[0]]!["type"]);
+    }
+
+    [Fact]
+    public async Task A_part_of_a_replaced_draft_serves_only_its_writer_through_many_saves()
+    {
+        var domain = await node.AddTenantAsync();
+        using var ann = await node.ConnectAsync($"ann@{domain}");
+        using var bob = await node.ConnectAsync($"bob@{domain}");
+        var file = Noise(250_000);
+        var upload = await ann.UploadAsync(file);
+        var id = await ann.StoreAsync(Base64("a/b", file), "drafts");
+        var other = await ann.StoreAsync(Base64("a/b", [1]));
+        var first = id[1..];
+        await node.OkAsync($"share add {ann.Address} {bob.Address} --folder Drafts --level write");
+        var d = Json(
+            $"{{'mailboxIds':{{'{await ann.FolderAsync("drafts")}':true}},'attachments':[{{'blobId':'B{first}-1'}}]}}");
+
+        // Together these versions exceed the limit for a user's uploads.
+        for (var save = 0; save < 7; save++)
+        {
+            var set = await ann.CallAsync("Email/set", new { create = new { d }, destroy = new[] { id, other } });
+            Assert.Null(set["notCreated"]?.ToJsonString());
+            id = (string)set["created"]!["d"]!["id"]!;
+        }
+
+        Assert.Equal("11", await SweepAsync([upload, $"U{first}"], hoursLater: 5));
+        Assert.Equal(file, await ann.ReadBlobAsync($"B{first}-1"));
+        Assert.Equal(file, await ann.ReadBlobAsync($"B{id[1..]}-1"));
+        Assert.Null(await ann.ReadBlobAsync($"B{other[1..]}-1"));
+        Assert.Null(await bob.ReadBlobAsync($"B{first}-1", ann.AccountId));
+        await SweepAsync([], hoursLater: 2);
+        Assert.Null(await ann.ReadBlobAsync($"B{first}-1"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_destroyed_draft_is_swept_when_it_expires_or_its_user_is_erased(bool isErased)
+    {
+        using var ann = await node.ConnectAsync($"ann@{await node.AddTenantAsync()}");
+        var id = await ann.StoreAsync(Base64("a/b", [1]), "drafts");
+        await ann.CallAsync("Email/set", new { destroy = new[] { id } });
+
+        Assert.Equal("1", await SweepAsync([$"U{id[1..]}"], hoursLater: 5));
+        if (isErased)
+        {
+            await node.OkAsync($"user remove {ann.Address} --for-good");
+        }
+
+        Assert.Equal("0", await SweepAsync([$"U{id[1..]}"], hoursLater: isErased ? 0 : 2));
     }
 
     /// <summary>Returns a digit for each upload: 1 if its body still exists.</summary>

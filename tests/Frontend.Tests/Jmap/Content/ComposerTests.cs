@@ -105,13 +105,28 @@ public sealed class ComposerTests(JmapNode node)
         Assert.Equal([7], await ann.ReadBlobAsync(created["attachments"]![0]!["blobId"]));
     }
 
+    [Theory]
+    [InlineData("'textBody':[{'partId':'t','charset':'us-ascii','size':1}],'htmlBody':[]")]
+    [InlineData("'bodyStructure':{'partId':'t'},'attachments':[],'keywords':[]")]
+    [InlineData("'textBody':[{'partId':'t'}],'inReplyTo':'<a@x>','receivedAt':'2020-01-01T01:00:00+01:00'")]
+    public async Task A_mistake_with_only_one_meaning_is_accepted(string properties)
+    {
+        using var ann = await node.NewUserAsync();
+
+        var created = await CreateAsync(ann, properties, "ä");
+
+        Assert.Null(created["description"]);
+        var email = await ann.GetEmailAsync((string)created["id"]!, "'fetchAllBodyValues':true");
+        Same("'ä'", email["bodyValues"]!["1"]!["value"]);
+    }
+
     [Fact]
     public async Task Each_rule_of_the_RFC_refuses_its_property()
     {
         using var ann = await node.NewUserAsync();
         string[] parts =
         [
-            "'headers':[]", "'blobId':'U1'", "'charset':'utf-8'", "'size':1",
+            "'headers':[]", "'blobId':'U1'", "'charset':8", "'size':-1",
             "'header:Content-Transfer-Encoding':'8bit'",
             "'type':'multipart/mixed'", "'type':'a b'", "'type':'a/b','header:content-type':'a/b'", "'other':1",
             "'cid':'a','header:Content-ID':'<b>'", @"'name':'a\r\nb'", "'disposition':'a;b'", "'language':['a b']",
@@ -119,7 +134,7 @@ public sealed class ComposerTests(JmapNode node)
         foreach (var json in parts.Select(part => $"'bodyStructure':{{'partId':'t',{part}}}").Concat(
         [
             "'headers':[]", "'id':'M1'", "'from':[],'header:from':'a@x'", "'header:From:asText':'a'", "'to':'a@x'",
-            "'header:Content-Type':'a/b'", "'attachments':[],'bodyStructure':{'partId':'t'}", "'header:X:all':'a'",
+            "'header:Content-Type':'a/b'", "'attachments':[{}],'bodyStructure':{'partId':'t'}", "'header:X:all':'a'",
             "'subject':'a','bodyStructure':{'partId':'t','header:Subject':'b'}", "'textBody':[{'partId':'u'}]",
             "'textBody':[{'partId':'t'},{'partId':'t'}]", "'htmlBody':[{'partId':'t','type':'text/plain'}]",
             "'bodyValues':{'t':{'value':'','isTruncated':true}}", "'attachments':[{}]",

@@ -53,8 +53,8 @@ public sealed class HeaderFormTests
     [InlineData("Raw", @"'a\r\n \r\n b'")]
     [InlineData("Raw", @"'a\r\n'")]
     [InlineData("Text", "1")]
-    [InlineData("Addresses", "[{'email':'a@x>, <b@x'}]")]
-    [InlineData("Addresses", "[{'name':'a'}]")]
+    [InlineData("Addresses", "[{'email':1}]")]
+    [InlineData("Addresses", "[{'address':'a@x'}]")]
     [InlineData("MessageIds", @"['a\r\n b']")]
     [InlineData("Date", "'today'")]
     public void An_invalid_value_is_not_written(string form, string json) =>
@@ -74,6 +74,9 @@ public sealed class HeaderFormTests
     [InlineData("Addresses", "[{'name':'A, B','email':'a@bücher.test'}]", "\"A, B\" <a@xn--bcher-kva.test>")]
     [InlineData("Addresses", "[{'email':'a@x, b@x'},{'email':'c(@x'}]", "<\"a@x, b@x\">, <\"c(@x\">")]
     [InlineData("Addresses", @"[{'email':'\'a,b\'@[IPv6:::1]'}]", "<\"a,b\"@[IPv6:::1]>")]
+    [InlineData("Addresses", "[{'email':'a@x>, <b@x'},{'name':'c'}]", "<\"a@x>, <b@x\">, c <>")]
+    [InlineData("Addresses", "[{'email':'Kim Lee <k@x>'}]", "Kim Lee <k@x>")]
+    [InlineData("MessageIds", "'a@x'", "<a@x>")]
     [InlineData("MessageIds", "['<a@x>','b@x']", "<a@x> <b@x>")]
     [InlineData("Date", "'2020-01-15T00:00:00-03:30'", "Wed, 15 Jan 2020 00:00:00 -0330")]
     public void A_value_is_written_in_ASCII(string form, string json, string expected) =>

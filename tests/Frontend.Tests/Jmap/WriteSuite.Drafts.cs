@@ -1,0 +1,98 @@
+using System.Text.Json.Nodes;
+using MailCluster.Testing;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.Jmap;
+
+/// <summary>This part tests the Email/set that creates a draft and destroys its last version.</summary>
+public abstract partial class WriteSuite
+{
+    [Theory]
+    [InlineData("'colour':1", "invalidProperties")]
+    [InlineData("'attachments':[('blobId':'U1')]", "blobNotFound")]
+    [InlineData("'attachments':[('blobId':'LARGE')]", "overQuota")]
+    public async Task A_refused_save_keeps_drafts_but_destroys_other_Emails(string fields, string error)
+    {
+        using var ann = await nodes.NewUserAsync("100K");
+        var byKeyword = IdOf(await SaveAsync(ann, "'subject':'a'"));
+        var byFolder = await ImportAsync(ann, $"'{await ann.FolderAsync("drafts")}':true");
+        var other = await ImportAsync(ann);
+        fields = fields.Replace("LARGE", await ann.UploadAsync(new byte[100_000]), StringComparison.Ordinal);
+
+        var set = await SaveAsync(ann, fields, byKeyword, byFolder, other);
+
+        Assert.Equal((error, "forbidden"), (ErrorOf(set, "d"), ErrorOf(set, byKeyword)));
+        Assert.Equal(new[] { byKeyword, byFolder }.Order(), await ListEmailsAsync(ann));
+    }
+
+    [Fact]
+    public async Task The_quota_counts_the_old_draft_as_free_only_if_it_goes_in_the_same_commit()
+    {
+        using var ann = await nodes.NewUserAsync("100K");
+        var file = $"'attachments':[('blobId':'{await ann.UploadAsync(new byte[50_000])}')]";
+        var first = IdOf(await SaveAsync(ann, file));
+        var before = await NumberAsync(ann, LastModSeq);
+
+        var second = IdOf(await SaveAsync(ann, $"{file},'subject':'longer'", first));
+        var repeated = await SaveAsync(ann, file, first);
+        var mixed = await SetAsync(ann, $"'create':('d':{Draft(file)},'bad':()),'destroy':['{second}']");
+
+        Assert.Equal(("overQuota", "overQuota"), (ErrorOf(repeated, "d"), ErrorOf(mixed, "d")));
+        Assert.Equal([second], await ListEmailsAsync(ann));
+        Assert.Equal(before + 1, await NumberAsync(ann, LastModSeq));
+    }
+
+    [Fact]
+    public async Task Simultaneous_saves_both_succeed_and_only_one_destroys_the_old_draft()
+    {
+        using var ann = await nodes.NewUserAsync();
+        var file = $"'attachments':[('blobId':'{await ann.UploadAsync(new byte[100_000])}')]";
+        var old = IdOf(await SaveAsync(ann, file));
+
+        var saves = await Task.WhenAll(SaveAsync(ann, file, old), SaveAsync(ann, file, old));
+
+        Assert.Equal([null, "notFound"], saves.Select(set => ErrorOf(set, old)).Order());
+        Assert.Equal(saves.Select(IdOf).Order(), await ListEmailsAsync(ann));
+    }
+
+    [Fact]
+    public async Task A_draft_holds_any_recipient_but_is_sent_only_to_a_valid_one()
+    {
+        using var ann = await nodes.NewUserAsync();
+        var identityId = (await ann.CallAsync("Identity/get"))["list"]![0]!["id"];
+        var own = ann.Address;
+        string?[] valid = [$"Lee, Kim <{own}>;", $"\"Zoë\" <mailto:{own}>", $"{own} <{own}>", $"\u00A0{own}\r\n"];
+        string?[] invalid =
+        [
+            null, "", "<", "Kim <kim@", $"{own}>, <{own}", $"b@x.test, Kim <{own}>", $"a\r\nBcc: {own}", "a\0\"\\",
+            new('ä', 2000), $"a{new string(' ', 2000)}b",
+        ];
+        foreach (var email in valid.Concat(invalid))
+        {
+            object[] from = [new { email = own }];
+            var d = new { mailboxIds = new { F2 = true }, from, to = from.Prepend(new { email }) };
+            var emailId = IdOf(await ann.CallAsync("Email/set", new { create = new { d } }));
+            var stored = (await CallAsync(ann, "Email/get", $"'ids':['{emailId}']"))["list"]![0]!;
+            var s = new { identityId, emailId };
+            var sent = await ann.CallAsync("EmailSubmission/set", new { create = new { s } });
+
+            Assert.Equal(own, (string?)stored["to"]!.AsArray()[^1]!["email"]);
+            Assert.Null(stored["bcc"]);
+            Assert.True(valid.Contains(email) == ErrorOf(sent, "s") is null, $"{email}: {sent}");
+        }
+    }
+
+    private static string Draft(string fields) => $"('mailboxIds':('F1':true),'keywords':('$draft':true),{fields})";
+
+    private static Task<JsonNode> SaveAsync(JmapClient user, string fields, params string[] replaced) => SetAsync(
+        user, $"'create':('d':{Draft(fields)}),'destroy':[{string.Join(',', replaced.Select(id => $"'{id}'"))}]");
+
+    private static string IdOf(JsonNode save)
+    {
+        Assert.True(save["created"] is not null, save.ToJsonString());
+        return (string)save["created"]!["d"]!["id"]!;
+    }
+
+    private static async Task<IEnumerable<string>> ListEmailsAsync(JmapClient user) =>
+        JmapClient.Texts((await user.CallAsync("Email/query"))["ids"]).Order();
+}
