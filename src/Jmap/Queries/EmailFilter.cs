@@ -38,7 +38,7 @@ internal sealed record EmailFilter(
         "text", "body", "header", .. Fields,
     ];
 
-    /// <summary>All matches are among what <see cref="MailAccount.FindMarkedAsync"/> finds for this keyword.</summary>
+    /// <summary>All matches are among what <see cref="EmailReader.FindMarkedAsync"/> finds for this keyword.</summary>
     public string? Mark
     {
         get => field ?? Parts?.Select(static part => part.Mark).OfType<string>().MinBy(static mark => mark == "$seen");
@@ -150,9 +150,9 @@ internal sealed record EmailFilter(
 
         return keys;
 
-        static SearchKey InField(string name, string word) => new SearchKey.Field(name.ToUpperInvariant(), word);
+        static SearchKey InField(string name, string word) => new SearchKey.Phrase(name.ToUpperInvariant(), word);
 
-        static SearchKey InBody(string word) => new SearchKey.Contains(word, WithHeader: false);
+        static SearchKey InBody(string word) => new SearchKey.Phrase(null, word);
 
         IEnumerable<string> Words(string name, string? text)
         {

@@ -56,6 +56,12 @@ internal sealed class AccountHeadLookup(AccountId reader, MailboxId owner)
             return row => new((int)folder(row));
         });
 
+    private const string ModSeqs = $"""
+        SELECT m.modseq, m.tombstone_floor,
+            (SELECT coalesce(max({VisibleFolder.HighestModSeq}), 0) FROM {VisibleFolder.Tables} WHERE f.mailbox = $1)
+        FROM mailbox m WHERE m.id = $1
+        """;
+
     private readonly FolderStore.Listing _folders = new(owner, withCounts: true);
     private readonly SqlLookup<Counters> _counters = FindCounters.Lookup(owner.Value);
     private readonly SqlLookup<(string, long)> _sortOrders = SortOrders.Lookup(owner.Value);
@@ -65,6 +71,10 @@ internal sealed class AccountHeadLookup(AccountId reader, MailboxId owner)
     public SqlLookup[] Parts => reader.Mailbox == owner
         ? [.. _folders.Parts, _counters, _sortOrders]
         : [.. _folders.Parts, _counters, _sortOrders, _shares, _unsubscribed];
+
+    /// <summary>Reads only <see cref="AccountHead.ModSeq"/>.</summary>
+    public static SqlLookup<ModSeq> ModSeqOf(MailboxId mailbox) => new(
+        ModSeqs, static row => new(Math.Max(Math.Max(row.Number(0), row.Number(1)), row.Number(2))), mailbox.Value);
 
     /// <summary>Returns null if the mailbox does not exist.</summary>
     public AccountSnapshot? Build()

@@ -14,12 +14,15 @@ namespace MailCluster.Storage.Stores.Sharing;
 /// </remarks>
 internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
 {
+    /// <summary>The bit of email_row.flags for <see cref="IndexedRow.AttachesPhotos"/>.</summary>
+    private const long PhotosBit = 1 << 30;
+
     private const string Key = "mailbox, uid, folder, number, created";
     private const string Links = "FROM thread_link WHERE hash = ANY ($2) AND mailbox + 0 = $1";
     private const string InFolders = "($2 = 1 OR folder + 0 = ANY ($3))";
 
-    private const string ThreadOfBody =
-        "(SELECT thread FROM email_row e WHERE e.body = m.body AND e.mailbox + 0 = $1 LIMIT 1)";
+    private const string RowOfBody = "FROM email_row e WHERE e.body = m.body AND e.mailbox + 0 = $1 LIMIT 1";
+    private const string ThreadOfBody = $"(SELECT thread {RowOfBody})";
 
     /// <summary>It reads no message if the mailbox has never had the keyword $3.</summary>
     private const string MayHaveKeyword =
@@ -87,7 +90,8 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         {
             var message = DeclareMessage(fields);
             var thread = fields.NumberOrNull(ThreadOfBody);
-            return row => (thread(row) ?? 0, message(row));
+            var flags = fields.NumberOrNull($"(SELECT e.flags {RowOfBody})");
+            return row => (thread(row) ?? 0, message(row) with { AttachesPhotos = (flags(row) & PhotosBit) > 0 });
         });
 
     private static readonly SqlQuery<(long Thread, EmailRow Row)> EmailsById = Emails.Append("AND body = ANY ($2)");
@@ -148,7 +152,8 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
                 Of("mailbox", _ => owner.Value), Of("number", static row => row.Number),
                 Of("folder", static row => row.Folder.Value), Of("uid", static row => row.Uid.Value),
                 Of("body", static row => row.Body.Value), Of("thread", static row => row.Thread),
-                Of("received", static row => row.Received), Of("flags", static row => (long)row.Flags),
+                Of("received", static row => row.Received),
+                Of("flags", static row => (long)row.Flags | (row.AttachesPhotos ? PhotosBit : 0)),
                 Of("created", static row => row.Created), Of("changed", static row => row.Changed),
                 Of("gone", static row => row.Gone),
             ],
@@ -194,44 +199,48 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         },
         CancellationToken.None);
 
-    public async ValueTask<IEnumerable<(long Thread, EmailRow Row)>> FindAsync(
+    public async ValueTask<IndexRead<List<(long Thread, EmailRow Row)>>> FindAsync(
         MailboxId owner, long[] ids, bool areThreads)
     {
         var keywords = FolderStore.KeywordsOf(owner);
         var messages = (areThreads ? EmailsOfThreads : EmailsById).Lookup(owner.Value, ids);
-        await RunAsync(messages, keywords).ConfigureAwait(false);
-        return messages.Rows.Where(static found => found.Thread != 0).Select(found =>
+        var modSeq = await RunWithModSeqAsync(owner, messages, keywords).ConfigureAwait(false);
+        var rows = messages.Rows.Where(static found => found.Thread != 0).Select(found =>
             (found.Thread, found.Row with { Keywords = found.Row.Message.AllKeywords.NamesIn(keywords.Rows) }));
+        return new([.. rows], modSeq);
     }
 
     public ValueTask<ImmutableArray<IndexedRow>> ListMixedAsync(MailboxId owner, long[] folders) => LookUpAsync(
         MixedThreads.Sql, Rows.Read, owner.Value, folders, (int)ThreadTally.ReadFlags, (int)MessageAttributes.Seen);
 
-    public ValueTask<ImmutableArray<BodyId>> ListMarkedAsync(MailboxId owner, string keyword, int limit)
+    public ValueTask<IndexRead<ImmutableArray<BodyId>>> ListMarkedAsync(MailboxId owner, string keyword, int limit)
     {
         var flag = EmailKeywords.FlagOf(keyword);
         var test = flag == 0 ? MayHaveKeyword : flag == MessageAttributes.Seen ? "flags & $3 = 0" : "flags & $3 <> 0";
-        return LookUpAsync(
+        var bodies = new SqlLookup<BodyId>(
             $"SELECT body FROM message WHERE mailbox = $1 AND {test} LIMIT $2", static row => new BodyId(row.Number(0)),
             owner.Value, limit, flag == 0 ? keyword : (int)flag);
+        return ReadWithModSeqAsync(owner, bodies);
     }
 
-    public ValueTask<ImmutableArray<IndexedRow>> ListAsync(MailboxId owner, long[]? folders, ArrivalPage page)
+    public ValueTask<IndexRead<ImmutableArray<IndexedRow>>> ListAsync(
+        MailboxId owner, long[]? folders, ArrivalPage page)
     {
         var (beyond, within, order, start, end) = page.IsAscending
             ? (">", "<", "ASC", page.Range.From, page.Range.Before)
             : ("<", ">=", "DESC", page.Range.Before, page.Range.From);
         var source = page.Range.Folder is null ? "$4 = 0 AND created > 0" : "folder = $4 AND number > 0";
-        return LookUpAsync(
+        var rows = RowsOf(
             $"""
-            {Rows.Sql} mailbox = $1 AND {InFolders} AND {source} AND gone = 0 AND (received, body) {beyond} ($5, $6)
+            mailbox = $1 AND {InFolders} AND {source} AND gone = 0 AND (received, body) {beyond} ($5, $6)
             AND received {within} $8 ORDER BY received {order}, body {order} LIMIT $7
             """,
-            Rows.Read, owner.Value, folders is null ? 1 : 0, folders ?? [], (long)(page.Range.Folder?.Value ?? 0),
+            owner.Value, folders is null ? 1 : 0, folders ?? [], (long)(page.Range.Folder?.Value ?? 0),
             page.After?.Received ?? start, page.After?.Body.Value ?? 0, page.Limit, end);
+        return ReadWithModSeqAsync(owner, rows);
     }
 
-    public async ValueTask<(ImmutableArray<IndexedRow> Rows, IndexedFolder[] Folders)> ListAsync(
+    public async ValueTask<IndexRead<(ImmutableArray<IndexedRow> Rows, IndexedFolder[] Folders)>> ListAsync(
         MailboxId owner, long[]? folders, ChangePage page)
     {
         var (id, counted) = page.OfThreads ? ("thread", "AND (created > $4 OR gone + 0 > $4)") : ("body", "");
@@ -243,8 +252,8 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         var indexed = new SqlLookup<IndexedFolder[]>(
             "SELECT folders FROM email_index WHERE mailbox = $1", static row => ReadFolders(row.Octets(0)),
             owner.Value);
-        await RunAsync(rows, indexed).ConfigureAwait(false);
-        return (rows.Rows, indexed.Rows.FirstOrDefault() ?? []);
+        var modSeq = await RunWithModSeqAsync(owner, rows, indexed).ConfigureAwait(false);
+        return new((rows.Rows, indexed.Rows.FirstOrDefault() ?? []), modSeq);
     }
 
     public static IndexedFolder[] ReadFolders(ReadOnlySpan<byte> stored) =>
@@ -285,11 +294,28 @@ internal sealed class EmailIndexStore(ISqlEngine engine) : IEmailIndexStore
         var gone = fields.Number("r.gone");
         return row => new(
             number(row), new((int)folder(row)), new((uint)uid(row)), new(body(row)), thread(row), received(row),
-            (MessageAttributes)flags(row), created(row), changed(row), gone(row));
+            (MessageAttributes)(flags(row) & ~PhotosBit), created(row), changed(row), gone(row))
+        {
+            AttachesPhotos = (flags(row) & PhotosBit) > 0,
+        };
     }
 
     private ValueTask<ImmutableArray<T>> LookUpAsync<T>(string sql, Func<ISqlRow, T> read, params object[] values) =>
         engine.ReadByIndexAsync(session => session.LookUpAsync(sql, read, values), CancellationToken.None);
+
+    private async ValueTask<IndexRead<ImmutableArray<T>>> ReadWithModSeqAsync<T>(MailboxId owner, SqlLookup<T> lookup)
+    {
+        var modSeq = await RunWithModSeqAsync(owner, lookup).ConfigureAwait(false);
+        return new(lookup.Rows, modSeq);
+    }
+
+    /// <summary>The MODSEQ is read last, so it covers every change that the lookups have seen.</summary>
+    private async ValueTask<ModSeq> RunWithModSeqAsync(MailboxId owner, params SqlLookup[] lookups)
+    {
+        var modSeq = AccountHeadLookup.ModSeqOf(owner);
+        await RunAsync([.. lookups, modSeq]).ConfigureAwait(false);
+        return modSeq.Rows.FirstOrDefault();
+    }
 
     private Task RunAsync(params SqlLookup[] lookups) => engine.LookUpAsync(lookups, CancellationToken.None);
 }
