@@ -85,6 +85,12 @@ internal sealed class LessonJobs(
         var message = await ReadAsync(lesson, JunkFeatures.OctetsMax, cancellationToken);
         var profile = message is null ? null
             : await profiles.ReadAsync(new HeldOctets(message), profiles.ChecksOf(message), seed, cancellationToken);
+        if (lesson.Kind == LessonKind.Retraction)
+        {
+            await lessons.RetractAsync(lesson, profile?.Sender ?? default, cancellationToken);
+            return;
+        }
+
         if (await lessons.SetProfileAsync(lesson, profile, cancellationToken)
             && lesson.Kind == LessonKind.NotJunk && ProfileReader.WasFiled(message!))
         {

@@ -29,12 +29,20 @@ internal sealed class SenderVerdicts(SenderVerdictStore store, ProfileReader pro
             [.. users.Select(static user => user.Value)], sender.Address, time.GetUtcNow() - UnreadAgeMax,
             cancellationToken);
         Dictionary<MailboxId, bool> verdicts = [];
-        foreach (var one in found.OrderByDescending(static one => one.At))
+        foreach (var one in found.OrderBy(static one => one.At))
         {
-            if (!verdicts.ContainsKey(one.User)
-                && (one.Unread is not var (body, octets) || await ReadAsync(body, octets, cancellationToken) == sender))
+            if (one.Unread is var (body, octets) && await ReadAsync(body, octets, cancellationToken) != sender)
             {
-                verdicts[one.User] = one.IsJunk;
+                continue;
+            }
+
+            if (one.Kind != LessonKind.Retraction)
+            {
+                verdicts[one.User] = one.Kind == LessonKind.Junk;
+            }
+            else if (verdicts.GetValueOrDefault(one.User))
+            {
+                verdicts.Remove(one.User);
             }
         }
 

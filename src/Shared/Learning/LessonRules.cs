@@ -18,6 +18,11 @@ internal enum LessonKind
 
     /// <summary>The user has read the message, and still has it in the inbox. A job finds these.</summary>
     Kept = 4,
+
+    /// <summary>
+    /// The user has moved the message from Junk to an ordinary folder. This ends the user's junk verdict on its sender.
+    /// </summary>
+    Retraction = 5,
 }
 
 internal enum FolderRole
@@ -40,7 +45,11 @@ internal static class LessonRules
     [
         "Trash", "Bin", "Deleted", "Deleted Items", "Deleted Messages", "Papierkorb", "Gelöschte Elemente",
         "Gelöschte Objekte", "Corbeille", "Éléments supprimés", "Papelera", "Elementos eliminados", "Cestino",
-        "Posta eliminata", "Prullenbak", "Verwijderde items", "Lixeira", "Kosz", "Корзина", "Удаленные",
+        "Posta eliminata", "Prullenbak", "Verwijderde items", "Lixeira", "Kosz", "Корзина", "Удаленные", "Удалённые",
+        "Kuka", "Törölt elemek", "Koš", "Kôš", "Odstraněná pošta", "Elementy usunięte", "Papperskorg", "Papperskorgen",
+        "Borttaget", "Papirkurv", "Slettet post", "Slettede elementer", "Roskakori", "Poistetut", "Itens Excluídos",
+        "Itens Eliminados", "Çöp Kutusu", "Silinmiş Öğeler", "Coș de gunoi", "Кошик", "ゴミ箱", "ごみ箱", "已删除",
+        "已删除邮件", "휴지통",
     ];
 
     private static readonly string[] JunkNames = ["Junk", "Spam", "Junk E-mail", "Junk Email", "Junk-E-Mail"];
@@ -63,14 +72,15 @@ internal static class LessonRules
     }
 
     /// <summary>
-    /// COPY counts like MOVE, because older clients copy and then expunge. A folder without a role teaches nothing,
-    /// because it may be Junk or Trash in another language.
+    /// COPY counts like MOVE, because older clients copy and then expunge. A folder without a role does not make a
+    /// message wanted, because it may be Junk or Trash in another language.
     /// </summary>
     public static LessonKind OfCopy(FolderRole from, FolderRole to, int messages) => (from, to) switch
     {
         _ when messages > MessagesMax || from == to => LessonKind.None,
         (_, FolderRole.Junk) => LessonKind.Junk,
         (FolderRole.Junk, FolderRole.Inbox or FolderRole.Archive) => LessonKind.NotJunk,
+        (FolderRole.Junk, FolderRole.Other) => LessonKind.Retraction,
         (_, FolderRole.Archive) => LessonKind.Wanted,
         _ => LessonKind.None,
     };

@@ -262,7 +262,8 @@ internal static class ChangeWire
         var written = new Wire.PutMessages
         {
             Folder = put.Folder.Value,
-            Lesson = (uint)put.Lesson,
+            Lesson = put.Lesson == LessonKind.Retraction ? 0 : (uint)put.Lesson,
+            IsRetraction = put.Lesson == LessonKind.Retraction,
             Restored = put.Restored.IsEmpty ? null : Write(put.Restored),
             Messages =
             {
@@ -301,7 +302,7 @@ internal static class ChangeWire
         put.From == 0 ? default : Read(put.Moved))
     {
         Restored = Read(put.Restored),
-        Lesson = (LessonKind)put.Lesson,
+        Lesson = put.IsRetraction ? LessonKind.Retraction : (LessonKind)put.Lesson,
     };
 
     private static ImmutableArray<StoreOperation.InsertBody> BodiesOf(IEnumerable<Wire.PutMessage> messages) =>

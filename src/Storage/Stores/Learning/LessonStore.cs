@@ -24,6 +24,9 @@ internal sealed class LessonStore(ISqlEngine engine)
     /// <summary>The number of lessons of each <see cref="LessonKind"/> that are kept.</summary>
     public const int LessonsMax = 8000;
 
+    /// <summary>The stage of a retraction until its sender is read. Version 0.8.0 ignores such a row.</summary>
+    public const string RetractionStage = "3";
+
     /// <summary>A user's further lessons of one kind are ignored once this many have been given in 24 hours.</summary>
     private const int PerDayMax = 300;
 
@@ -32,15 +35,40 @@ internal sealed class LessonStore(ISqlEngine engine)
     /// <summary>rspamd answers some messages with a server error every time.</summary>
     private const int AttemptsMax = 10;
 
-    private const string Insert = "INSERT INTO junk_lesson (mailbox, body, octets, kind, at, stage) "
-        + "SELECT $1, body, max(octets), $3, $4, 1 FROM ";
+    private const string Insert = """
+        INSERT INTO junk_lesson (mailbox, body, octets, kind, at, stage)
+        SELECT $1, body, max(octets), $3, $4, 1 FROM
+        """;
 
-    private const string IfAllowed =
-        " AND NOT EXISTS (SELECT 1 FROM account a JOIN tenant_junk_opt_out o ON o.tenant = a.tenant WHERE a.id = $1) "
-        + "AND (SELECT count(*) FROM junk_lesson WHERE mailbox = $1 AND kind = $3 AND at > $4 - 86400000) < $5 "
-        + "GROUP BY body LIMIT $5 ON CONFLICT (mailbox, body) DO UPDATE SET kind = excluded.kind, at = excluded.at, "
-        + "to_send = 1, stage = 1 WHERE (excluded.kind <> 3 AND junk_lesson.kind <> excluded.kind) "
-        + "OR (junk_lesson.stage = 0 AND junk_lesson.kind <> 1)";
+    private const string IfAllowed = """
+        AND NOT EXISTS (SELECT 1 FROM account a JOIN tenant_junk_opt_out o ON o.tenant = a.tenant WHERE a.id = $1)
+        AND (SELECT count(*) FROM junk_lesson WHERE mailbox = $1 AND kind = $3 AND at > $4 - 86400000) < $5
+        GROUP BY body LIMIT $5
+        """;
+
+    private const string ReplaceLesson = """
+        ON CONFLICT (mailbox, body) DO UPDATE SET kind = excluded.kind, at = excluded.at, to_send = 1, stage = 1
+        WHERE (excluded.kind <> 3 AND junk_lesson.kind <> excluded.kind)
+            OR (junk_lesson.stage = 0 AND junk_lesson.kind <> 1)
+        """;
+
+    /// <summary>A retraction replaces any lesson about the message except a rescue.</summary>
+    private const string InsertRetraction = $"""
+        INSERT INTO junk_lesson (mailbox, body, octets, kind, at, stage, to_send)
+        SELECT $1, body, max(octets), $3, $4, {RetractionStage}, 0 FROM message
+        WHERE mailbox = $1 AND number = ANY ($2) {IfAllowed}
+        ON CONFLICT (mailbox, body) DO UPDATE
+        SET kind = excluded.kind, at = excluded.at, to_send = 0, stage = excluded.stage WHERE junk_lesson.kind <> 2
+        """;
+
+    private const string DeleteRetraction =
+        $"DELETE FROM junk_lesson WHERE id = $1 AND at = $2 AND stage = {RetractionStage}";
+
+    private const string DeleteReports = """
+        DELETE FROM junk_lesson WHERE id IN (
+            SELECT id FROM junk_lesson
+            WHERE mailbox = $1 AND kind = 1 AND at <= $2 AND sender = $3 AND proved_domain = $4 FOR UPDATE SKIP LOCKED)
+        """;
 
     private const string OfMessages =
         " AND mailbox = $1 AND body IN (SELECT body FROM message WHERE mailbox = $1 AND number = ANY ($2))";
@@ -62,6 +90,9 @@ internal sealed class LessonStore(ISqlEngine engine)
 
     /// <summary>Kept mail is no lesson until it is confirmed.</summary>
     private const string IsDue = " AND (stage > 0 OR kind <> 4)";
+
+    private const string CountWaiting =
+        $"SELECT count(*) FROM junk_lesson WHERE stage IN (0, 1, {RetractionStage}){IsDue}";
 
     /// <summary>The oldest lessons of the tenants, and of their users, that have the most.</summary>
     private const string Excess =
@@ -87,13 +118,18 @@ internal sealed class LessonStore(ISqlEngine engine)
         var source = record.Spooled is null ? "message WHERE mailbox = $1 AND number" : "spool WHERE id";
         long limit = record.Kind == LessonKind.Wanted ? WantedPerDayMax : PerDayMax;
         object[] values = [record.Mailbox.Value, ids, (long)record.Kind, record.Now.ToUnixTimeMilliseconds(), limit];
-        return [($"{Insert}{source} = ANY ($2){IfAllowed}", values)];
+        if (record.Kind == LessonKind.Retraction)
+        {
+            return [(InsertRetraction, values)];
+        }
+
+        return [($"{Insert} {source} = ANY ($2) {IfAllowed} {ReplaceLesson}", values)];
     }
 
-    /// <summary>Lessons that may be a verdict on a sender come first.</summary>
+    /// <summary>Lessons that may change a verdict on a sender come first.</summary>
     public ValueTask<ImmutableArray<Lesson>> ListUnreadAsync(
-        DateTimeOffset until, int limit, CancellationToken cancellationToken) =>
-        ListAsync("AND l.stage = 1 ORDER BY l.kind > 2, l.at", until, limit, cancellationToken);
+        DateTimeOffset until, int limit, CancellationToken cancellationToken) => ListAsync(
+        $"AND l.stage IN (1, {RetractionStage}) ORDER BY l.kind IN (3, 4), l.at, l.id", until, limit, cancellationToken);
 
     /// <summary>Lists the lessons for rspamd. Those that have failed come last.</summary>
     public ValueTask<ImmutableArray<Lesson>> ListUnsentAsync(
@@ -126,6 +162,28 @@ internal sealed class LessonStore(ISqlEngine engine)
             },
             cancellationToken);
 
+    /// <summary>
+    /// Deletes a retraction together with the user's earlier junk verdict and junk lessons about a proved sender. It
+    /// does nothing if the user has moved the message back meanwhile.
+    /// </summary>
+    public Task RetractAsync(Lesson retraction, JunkSender sender, CancellationToken cancellationToken) =>
+        engine.WriteAsync(
+            async session =>
+            {
+                var deleted =
+                    await session.RunAsync(DeleteRetraction, retraction.Id, retraction.At).ConfigureAwait(false);
+                if (deleted > 0 && sender.IsProved)
+                {
+                    var mailbox = retraction.Teacher.User.Value;
+                    await session.RunAsync(DeleteReports, mailbox, retraction.At, sender.Address, sender.Domain)
+                        .ConfigureAwait(false);
+                    await SenderVerdictStore.RetractAsync(session, retraction, sender.Address).ConfigureAwait(false);
+                }
+
+                return deleted;
+            },
+            cancellationToken);
+
     /// <summary>Records an attempt to teach rspamd, unless the user has changed the lesson meanwhile.</summary>
     public Task SetSentAsync(Lesson lesson, bool isFinal, CancellationToken cancellationToken) => engine.WriteAsync(
         session => session.RunAsync(
@@ -144,8 +202,7 @@ internal sealed class LessonStore(ISqlEngine engine)
                 var junk = kinds.Where(static one => one.Kind == LessonKind.Junk).Sum(static one => one.Count);
                 return new LessonCounts(
                     junk, kinds.Sum(static one => one.Count) - junk,
-                    await session.NumberAsync("SELECT count(*) FROM junk_lesson WHERE stage < 2" + IsDue)
-                        .ConfigureAwait(false) ?? 0,
+                    await session.NumberAsync(CountWaiting).ConfigureAwait(false) ?? 0,
                     await session.NumberAsync("SELECT count(*) FROM junk_lesson WHERE to_send > 0" + IsDue)
                         .ConfigureAwait(false) ?? 0,
                     string.Join(' ', kinds));
@@ -175,7 +232,7 @@ internal sealed class LessonStore(ISqlEngine engine)
     public async Task<bool> TrimAsync(CancellationToken cancellationToken)
     {
         var deleted = 0;
-        foreach (var kind in (LessonKind[])[LessonKind.Junk, LessonKind.NotJunk, LessonKind.Wanted, LessonKind.Kept])
+        foreach (var kind in Enum.GetValues<LessonKind>().Except([LessonKind.None]))
         {
             var ids = await engine.ReadAsync(
                 session => session.NumbersAsync(Excess, (long)kind, (long)LessonsMax), cancellationToken)

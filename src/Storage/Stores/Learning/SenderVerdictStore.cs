@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
+using MailCluster.Shared.Learning;
 
 namespace MailCluster.Storage.Stores.Learning;
 
 /// <param name="Unread">Set for a lesson whose sender has not been read yet, so it may be about another one.</param>
-internal readonly record struct SenderVerdict(MailboxId User, bool IsJunk, long At, (BodyId Body, long Octets)? Unread);
+internal readonly record struct SenderVerdict(
+    MailboxId User, LessonKind Kind, long At, (BodyId Body, long Octets)? Unread);
 
 /// <summary>Stores each user's last verdict on proved senders. It outlasts the lesson that it came from.</summary>
 internal sealed class SenderVerdictStore(ISqlEngine engine)
@@ -15,10 +17,15 @@ internal sealed class SenderVerdictStore(ISqlEngine engine)
     /// <summary>The delivery of one message reads the senders of at most this many new lessons.</summary>
     private const long UnreadMax = 20;
 
-    private const string Find =
-        "SELECT mailbox, is_junk, at, body, 0 FROM sender_verdict WHERE mailbox = ANY ($1) AND sender = $2 UNION ALL "
-        + "SELECT * FROM (SELECT mailbox, 2 - kind, at, body, octets FROM junk_lesson WHERE mailbox = ANY ($1) "
-        + "AND kind IN (1, 2) AND at > $3 AND stage + 0 = 1 ORDER BY at DESC LIMIT $4) unread";
+    /// <summary>The second column is the kind of the lesson: junk (1), a rescue (2) or a retraction (5).</summary>
+    private const string Find = $"""
+        SELECT mailbox, 2 - is_junk, at, body, 0 FROM sender_verdict WHERE mailbox = ANY ($1) AND sender = $2
+        UNION ALL SELECT * FROM (
+            SELECT mailbox, kind, at, body, octets FROM junk_lesson
+            WHERE mailbox = ANY ($1) AND kind IN (1, 2, 5) AND at > $3
+                AND stage + 0 IN (1, {LessonStore.RetractionStage})
+            ORDER BY at DESC LIMIT $4) unread
+        """;
 
     private const string Set =
         "INSERT INTO sender_verdict (mailbox, sender, is_junk, body, at) VALUES ($1, $2, $3, $4, $5) "
@@ -36,6 +43,10 @@ internal sealed class SenderVerdictStore(ISqlEngine engine)
         await session.RunAsync(Trim, mailbox, isJunk, PerUserMax).ConfigureAwait(false);
     }
 
+    public static ValueTask<int> RetractAsync(ISqlSession session, Lesson retraction, long sender) => session.RunAsync(
+        "DELETE FROM sender_verdict WHERE mailbox = $1 AND sender = $2 AND is_junk = 1 AND at <= $3",
+        retraction.Teacher.User.Value, sender, retraction.At);
+
     /// <summary>One statement reads both, so a lesson that is just becoming a verdict cannot be missed.</summary>
     /// <param name="since">Unread lessons before this time are left out.</param>
     public ValueTask<ImmutableArray<SenderVerdict>> ListAsync(
@@ -44,7 +55,7 @@ internal sealed class SenderVerdictStore(ISqlEngine engine)
             session => session.LookUpAsync(
                 Find,
                 static row => new SenderVerdict(
-                    new(row.Number(0)), row.Number(1) != 0, row.Number(2),
+                    new(row.Number(0)), (LessonKind)row.Number(1), row.Number(2),
                     row.Number(4) == 0 ? null : (new BodyId(row.Number(3)), row.Number(4))),
                 mailboxes, sender, since.ToUnixTimeMilliseconds(), UnreadMax),
             cancellationToken);
