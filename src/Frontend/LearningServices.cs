@@ -20,12 +20,14 @@ internal static class LearningServices
             provider.GetRequiredService<IBodyStore>(), provider.GetRequiredService<BindingInspectors>().ResultsName));
         services.AddSingleton<JunkClassifier>().AddSingleton<SenderVerdicts>().AddSingleton<KeptMailJobs>();
         services.AddSingleton<ClassifierInspector>().AddSingleton<Correspondents>().AddSingleton<LessonJobs>();
+        services.AddSingleton<SentMessageStore>().AddSingleton<SentMessages>().AddSingleton<ResponseCheck>();
         if (options.Learns || options.TrustsCorrespondents)
         {
             services.AddJobs<JunkClassifier>(static classifier => classifier.CreateJobs());
             services.AddJobs<LessonJobs>(static lessons => lessons.CreateJobs());
             services.AddJobs<KeptMailJobs>(static kept => kept.CreateJobs());
             services.AddJobs<MailboxProtocols>(static protocols => protocols.CreateJobs());
+            services.AddJobs<SentMessages>(static sent => sent.CreateJobs());
             services.AddJobs<Correspondents>(static correspondents => correspondents.CreateJobs());
         }
     }

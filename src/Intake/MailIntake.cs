@@ -59,6 +59,7 @@ internal sealed class MailIntake(
         {
             mail.Client.Sending?.Accepted();
             policy.Correspondents?.Note(message.Envelope);
+            policy.SentMessages?.Note(message);
         }
 
         return new(verdict, message.Refusal, since);
@@ -85,6 +86,7 @@ internal sealed class MailIntake(
             queued(mailed);
             mailed.ForEach(row => trace.Add(SpoolSender.EventOf(row, TraceKind.Waiting, row.LastError ?? reason)));
             plans.ForEach(acceptor.Committed);
+            messages.ForEach(message => policy.SentMessages?.Note(message));
             spool.Committed(all.Rows);
         });
     }

@@ -71,14 +71,16 @@ internal sealed partial class JunkFeatures
             features.AddHeader(tree.Message.Headers, resultsName);
             await features.AddPartsAsync(tree).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is FormatException or ArgumentException or InvalidOperationException
-            or NotSupportedException or IndexOutOfRangeException)
+        catch (Exception e) when (IsDueToMalformedMail(e))
         {
             features.Add(Kind.PartType, "malformed");
         }
 
         return ([.. features._hashes.Order()], new(features._language.Language, features._hasHtml));
     }
+
+    public static bool IsDueToMalformedMail(Exception failure) => failure is FormatException or ArgumentException
+        or InvalidOperationException or NotSupportedException or IndexOutOfRangeException;
 
     [GeneratedRegex("https?://([A-Za-z0-9._-]{1,253})")]
     private static partial Regex Link { get; }

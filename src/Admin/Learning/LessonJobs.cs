@@ -12,7 +12,7 @@ namespace MailCluster.Admin.Learning;
 /// <summary>Passes the queued lessons to the classifier and to rspamd. Neither waits for the other.</summary>
 internal sealed class LessonJobs(
     JunkOptions options, LessonStore lessons, JunkModelStore models, JunkClassifier classifier, ProfileReader profiles,
-    FilingStore filings, LearningMetrics metrics, TimeProvider time) : IDisposable
+    FilingStore filings, SentMessageStore sent, LearningMetrics metrics, TimeProvider time) : IDisposable
 {
     private const int BatchLessons = 50;
 
@@ -38,6 +38,8 @@ internal sealed class LessonJobs(
         if (options.Classifies)
         {
             yield return new("junk-training", JobScope.Cluster, options.PollInterval, (_, stop) => TrainAsync(stop));
+            yield return new("junk-history-expiry", JobScope.Cluster, TimeSpan.FromHours(1), async (_, stop) =>
+                JobStep.MoreIf(await sent.TrimAsync(stop)));
         }
 
         if (options.RspamdUrl is { } url)

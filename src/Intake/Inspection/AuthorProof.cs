@@ -1,5 +1,6 @@
 using MailCluster.Remote.Origin;
 using MailCluster.Remote.SenderChecks;
+using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Intake.Inspection;
 
@@ -24,6 +25,24 @@ internal static class AuthorProof
             .Where(static verdict => verdict.Code == OriginResult.Pass).SelectMany(static verdict => verdict.Properties)
             .Any(property => property.Name is "header.d" or "smtp.mailfrom" && DomainOf(property.Value) is { } proven
                 && $".{domain}".EndsWith($".{proven}", StringComparison.Ordinal)) ? domain : null;
+    }
+
+    /// <summary>
+    /// Returns the domain if it is proved, or if nothing contradicts it: the envelope names no other domain, and
+    /// neither SPF nor DMARC has failed. Otherwise it returns null.
+    /// </summary>
+    public static string? PlausibleDomainOf(string author, SmtpPath sender, IReadOnlyList<OriginVerdict> verdicts)
+    {
+        if (ProvedDomainOf(author, verdicts) is { } proved)
+        {
+            return proved;
+        }
+
+        var domain = DomainOf(author);
+        var namesOther = sender.Domain is { } named && DomainOf(named) != domain;
+        var hasFailed = verdicts.Any(static verdict => verdict is
+            { Method: OriginMethod.Spf or OriginMethod.Dmarc, Code: OriginResult.Fail or OriginResult.SoftFail });
+        return namesOther || hasFailed ? null : domain;
     }
 
     private static string? DomainOf(string address) => QueryName.From(address[(address.LastIndexOf('@') + 1)..]);

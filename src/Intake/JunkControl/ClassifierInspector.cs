@@ -20,7 +20,8 @@ internal sealed record ContentVerdict(bool IsJunk, string Reason, TenantId? Coun
 /// </summary>
 internal sealed class ClassifierInspector(
     JunkClassifier classifier, JunkModelStore store, ProfileReader profiles, SenderVerdicts senders, UnseenJunk unseen,
-    AccountDirectory directory, OriginCheck origin, SmtpClientOptions host, LearningMetrics metrics) : IMessageInspector
+    ResponseCheck responses, AccountDirectory directory, OriginCheck origin, SmtpClientOptions host,
+    LearningMetrics metrics) : IMessageInspector
 {
     public bool IsActive => classifier.Loaded?.Model is not null;
 
@@ -35,19 +36,26 @@ internal sealed class ClassifierInspector(
             return InspectionVerdict.Pass.Unchanged;
         }
 
-        var (scores, own) = await ScoreAsync(message, message.Findings.Origin, loaded, readers, cancellationToken);
-        if (message.Findings.Origin is null && scores.Exists(IsJunk))
+        var checks = message.Findings.Origin;
+        var scored = await ScoreAsync(message, checks, loaded, readers, cancellationToken);
+        if (checks is null && scored.Scores.Exists(IsJunk))
         {
             // The listener does not check senders, but mail must not be filed without that.
             var facts = new OriginFacts(
                 (message.Arrival.Client.Checks ?? new(message.Client.Address)).Address, message.Envelope.Helo,
                 TraceHeaders.AddressOf(message.Envelope.From), host.HostName);
-            var report = await origin.CheckAsync(facts, message.Octets, cancellationToken);
-            (scores, own) = await ScoreAsync(message, report, loaded, readers, cancellationToken);
+            checks = await origin.CheckAsync(facts, message.Octets, cancellationToken);
+            scored = await ScoreAsync(message, checks, loaded, readers, cancellationToken);
         }
 
-        var filed = scores.Where(score => own.GetValueOrDefault(score.Reader.User, IsJunk(score)))
-            .Select(static score => score.Reader).ToList();
+        if (scored.Scores.Exists(IsFiled))
+        {
+            var users = await responses.FindUsersAsync(message, checks?.Verdicts ?? [], cancellationToken);
+            scored = scored.WantedBy(users, "it is a bounce of the user's own mail, or an answer to it");
+        }
+
+        var scores = scored.Scores;
+        var filed = scores.Where(IsFiled).Select(static score => score.Reader).ToList();
         var exempt = filed.Count == 0 ? []
             : await unseen.FindAsync(filed, message.Envelope.Recipients, cancellationToken);
 
@@ -60,29 +68,29 @@ internal sealed class ClassifierInspector(
 
         bool IsJunk(JunkScore score) => score.Value >= rates.ThresholdOf(score.Reader.Tenant);
 
+        bool IsFiled(JunkScore score) => IsJunk(score) || scored.Reporters.Contains(score.Reader.User);
+
         ContentVerdict VerdictOf(JunkScore score)
         {
-            var isOwn = own.GetValueOrDefault(score.Reader.User);
+            var isOwn = scored.Reporters.Contains(score.Reader.User);
             var reason = isOwn ? "the user has moved mail from this sender to Junk"
                 : FormattableString.Invariant($"the classifier gave it {score.Value} of 100")
                 + (score.Lowered is null || IsJunk(score) ? "" : $", because {score.Lowered}");
             return exempt.TryGetValue(score.Reader.User, out var why) ? new(false, $"{reason}, but {why}", null)
-                : new(isOwn || IsJunk(score), reason, isMarked ? score.Reader.Tenant : null);
+                : new(IsFiled(score), reason, isMarked ? score.Reader.Tenant : null);
         }
     }
 
-    /// <returns>The scores, and for each user with a verdict on the sender whether that is junk.</returns>
-    private async ValueTask<(List<JunkScore>, Dictionary<MailboxId, bool>)> ScoreAsync(
+    private async ValueTask<ScoredMessage> ScoreAsync(
         ArrivedMessage message, OriginReport? checks, LoadedModel loaded, List<JunkReader> readers,
         CancellationToken cancellationToken)
     {
         var profile =
             await profiles.ReadAsync(message.Octets, checks?.Verdicts ?? [], loaded.State.Seed, cancellationToken);
         var own = await senders.FindAsync(readers.Select(static one => one.User), profile.Sender, cancellationToken);
-        var scores = JunkScoring.Score(loaded.Model!, profile, readers).ConvertAll(score =>
-            own.TryGetValue(score.Reader.User, out var isJunk) && !isJunk
-                ? new JunkScore(score.Reader, 0, "the user has rescued mail from this sender") : score);
-        return (scores, own);
+        var users = own.ToLookup(static verdict => verdict.Value, static verdict => verdict.Key);
+        return new ScoredMessage(profile.Sender, JunkScoring.Score(loaded.Model!, profile, readers), [.. users[true]])
+            .WantedBy([.. users[false]], "the user has rescued mail from this sender");
     }
 
     private async ValueTask<List<JunkReader>> FindReadersAsync(
@@ -101,5 +109,14 @@ internal sealed class ClassifierInspector(
         var optedOut = await store.OptedOut.FilterAsync(readers.Select(static reader => reader.Tenant.Value));
         readers.RemoveAll(reader => optedOut.Contains(reader.Tenant.Value) || !model.Audience.Includes(reader));
         return [.. readers.DistinctBy(static reader => reader.User)];
+    }
+
+    /// <param name="Reporters">The users whose verdict on the sender is junk.</param>
+    private sealed record ScoredMessage(JunkSender Sender, List<JunkScore> Scores, HashSet<MailboxId> Reporters)
+    {
+        public ScoredMessage WantedBy(HashSet<MailboxId> users, string reason) => new(
+            Sender,
+            Scores.ConvertAll(score => users.Contains(score.Reader.User) ? new(score.Reader, 0, reason) : score),
+            [.. Reporters.Except(users)]);
     }
 }

@@ -26,6 +26,9 @@ internal sealed class IncomingPolicy(
     public Correspondents? Correspondents =>
         junk.TrustsCorrespondents ? field ??= services.GetRequiredService<Correspondents>() : null;
 
+    /// <summary>Null while the classifier is off.</summary>
+    public SentMessages? SentMessages => junk.Classifies ? field ??= services.GetRequiredService<SentMessages>() : null;
+
     /// <summary>Null while the classifier is off or has not learned enough.</summary>
     public ClassifierInspector? Classifier =>
         junk.Classifies && (field ??= services.GetRequiredService<ClassifierInspector>()).IsActive ? field : null;

@@ -83,7 +83,8 @@ internal sealed partial class ReportMessage
         return read;
     }
 
-    private static byte[] Decode(MimeTree tree, MimeEntity part, byte[] octets) =>
+    /// <summary>Returns a part's content without its transfer encoding.</summary>
+    public static byte[] Decode(MimeTree tree, MimeEntity part, byte[] octets) =>
         tree.OffsetsOf(part) is not { } at ? [] : TransferDecoder.DecodeAll(
             octets[(int)at.HeadersEndOffset..(int)Math.Max(at.EndOffset, at.HeadersEndOffset)],
             tree.HeaderOf(part).Encoding ?? ContentEncoding.Default);

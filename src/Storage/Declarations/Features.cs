@@ -39,7 +39,7 @@ internal static class Features
         "service_plan", "plan_sending", "daily_usage",
 
         // These describe remote servers.
-        "domain_trouble", "sts_policy", "greylist", "report_count", "report_refusal",
+        "domain_trouble", "sts_policy", "greylist", "report_count", "report_refusal", "sender_volume",
     ];
 
     public static IEnumerable<DeclaredTable> Tables => All.SelectMany(static feature => feature.Tables);

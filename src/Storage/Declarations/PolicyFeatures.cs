@@ -102,6 +102,7 @@ internal static class PolicyFeatures
             "junk learning",
             OfUser("junk_lesson", "body").Transient(LearnedAgain),
             OfUser("correspondent", "hash").Transient(LearnedAgain),
+            OfUser("sent_message", "message").Transient(Expires),
             OfUser("sender_verdict", "sender").Transient(LearnedAgain),
             OfUser("mailbox_protocol", "protocol").Transient(LearnedAgain),
             new DeclaredTable("junk_filing", OwnerKind.Tenant, "tenant", "week").Transient(Expires),

@@ -1,0 +1,83 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using MailCluster.Actors.Storage;
+using MailCluster.Messages.Reports;
+using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Shared.Mime;
+using MailCluster.Shared.Tracing;
+using MimeKit;
+
+namespace MailCluster.Messages;
+
+/// <summary>
+/// The earlier mail to which a bounce or an answer refers. Many servers do not follow RFC 3464 and quote the returned
+/// header as text, so the whole body is searched.
+/// </summary>
+/// <param name="AnsweredIds">The Message-IDs in In-Reply-To, and the last ones in References.</param>
+/// <param name="QuotedIds">The values of the first Message-ID fields in the body.</param>
+/// <param name="Domains">The domains of the addresses in the body.</param>
+internal sealed partial record QuotedMail(string[] AnsweredIds, string[] QuotedIds, string[] Domains)
+{
+    /// <summary>Only this much is read. Some bounces have long HTML and images before the returned header.</summary>
+    public const int OctetsMax = 256 * 1024;
+
+    private const int IdsMax = 10;
+    private const int DomainsMax = 100;
+    private const int PartsMax = 20;
+
+    /// <summary>This also matches the end of Original-Message-ID (RFC 8098 §3.2.5).</summary>
+    [GeneratedRegex(@"(?i)Message-ID:\s{0,80}(<[^<>]{1,998}>|[^\s<>]{1,998})", RegexOptions.CultureInvariant)]
+    private static partial Regex IdField { get; }
+
+    [GeneratedRegex(@"<[^<>]{1,998}>|[^\s<>,]+")]
+    private static partial Regex Id { get; }
+
+    [GeneratedRegex(@"@([\w.-]{1,253})")]
+    private static partial Regex Domain { get; }
+
+    public static async ValueTask<QuotedMail> ReadAsync(IBodyStore bodies, byte[] beginning)
+    {
+        var length = (uint)beginning.Length;
+        var message = default(FolderMessage) with { Octets = length, WireOctets = length };
+        try
+        {
+            var tree = await MimeTree.ReadAsync(new(bodies, message, beginning)).ConfigureAwait(false);
+            var header = tree.Message.Headers;
+            var answered = Id.Matches($"{header[HeaderId.References]} {header[HeaderId.InReplyTo]}")
+                .Select(static id => id.Value).Where(static id => id.AsSpan().ContainsAny('<', '@'));
+            var body = BodyOf(tree, beginning);
+            var quoted = IdField.Matches(body).Select(static one => MessageIdText.FromInput(one.Groups[1].Value));
+            var domains = Domain.Matches(body).Select(static one => one.Groups[1].Value.TrimEnd('.'));
+            return new(
+                [.. answered.TakeLast(IdsMax).Select(MessageIdText.FromInput)],
+                [.. quoted.Distinct().Take(IdsMax)],
+                [.. domains.Distinct().Take(DomainsMax)]);
+        }
+        catch (Exception e) when (JunkFeatures.IsDueToMalformedMail(e))
+        {
+            return new([], [], []);
+        }
+    }
+
+    /// <summary>Returns the decoded text of the parts that have a transfer encoding, and then the raw body.</summary>
+    private static string BodyOf(MimeTree tree, byte[] octets)
+    {
+        var text = new StringBuilder();
+        foreach (var part in tree.Message.BodyParts.Take(PartsMax))
+        {
+            var header = tree.HeaderOf(part);
+            if (header.Encoding is ContentEncoding.Base64 or ContentEncoding.QuotedPrintable
+                && header.Type.ToUpperInvariant() is "TEXT" or "MESSAGE")
+            {
+                text.AppendLine(Encoding.UTF8.GetString(ReportMessage.Decode(tree, part, octets)));
+            }
+        }
+
+        if (HeaderSection.Length(octets) is >= 0 and var start)
+        {
+            text.Append(Encoding.UTF8.GetString(octets.AsSpan(start)));
+        }
+
+        return text.ToString();
+    }
+}

@@ -1,0 +1,25 @@
+-- One row for each domain to which a user has sent a message. "message" is the hash of the Message-ID, "domain_hash"
+-- that of the recipients' domain, and "sender" that of the envelope sender.
+CREATE TABLE sent_message (
+    mailbox bigint NOT NULL,
+    message bigint NOT NULL,
+    domain_hash bigint NOT NULL,
+    sender bigint NOT NULL,
+    at bigint NOT NULL,
+    PRIMARY KEY (mailbox, message, domain_hash)
+);
+
+CREATE INDEX sent_message_by_sender ON sent_message (sender, message);
+CREATE INDEX sent_message_by_age ON sent_message (at);
+
+-- The copies from a proved sender that the classifier has not filed. The hashes are a JunkSender, and the
+-- sender 0 has the sum of its domain. A period has 30 days, and counts from 1970.
+CREATE TABLE sender_volume (
+    domain_hash bigint NOT NULL,
+    sender bigint NOT NULL,
+    period bigint NOT NULL,
+    copies bigint NOT NULL,
+    PRIMARY KEY (domain_hash, sender, period)
+);
+
+CREATE INDEX sender_volume_by_age ON sender_volume (period);
