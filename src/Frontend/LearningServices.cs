@@ -21,6 +21,7 @@ internal static class LearningServices
         services.AddSingleton<JunkClassifier>().AddSingleton<SenderVerdicts>().AddSingleton<KeptMailJobs>();
         services.AddSingleton<ClassifierInspector>().AddSingleton<Correspondents>().AddSingleton<LessonJobs>();
         services.AddSingleton<SentMessageStore>().AddSingleton<SentMessages>().AddSingleton<ResponseCheck>();
+        services.AddSingleton<SenderVolumeStore>();
         if (options.Learns || options.TrustsCorrespondents)
         {
             services.AddJobs<JunkClassifier>(static classifier => classifier.CreateJobs());

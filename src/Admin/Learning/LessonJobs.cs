@@ -12,7 +12,8 @@ namespace MailCluster.Admin.Learning;
 /// <summary>Passes the queued lessons to the classifier and to rspamd. Neither waits for the other.</summary>
 internal sealed class LessonJobs(
     JunkOptions options, LessonStore lessons, JunkModelStore models, JunkClassifier classifier, ProfileReader profiles,
-    FilingStore filings, SentMessageStore sent, LearningMetrics metrics, TimeProvider time) : IDisposable
+    FilingStore filings, SentMessageStore sent, SenderVolumeStore volumes, LearningMetrics metrics, TimeProvider time)
+    : IDisposable
 {
     private const int BatchLessons = 50;
 
@@ -21,6 +22,9 @@ internal sealed class LessonJobs(
 
     /// <summary>The pause after training is this many times as long as the training took.</summary>
     private const int TrainingPauseFactor = 20;
+
+    /// <summary>A model that was built under other rules is replaced at once.</summary>
+    private const int RulesVersion = 2;
 
     private RspamdClient? _rspamd;
     private DateTimeOffset _nextTraining;
@@ -39,7 +43,7 @@ internal sealed class LessonJobs(
         {
             yield return new("junk-training", JobScope.Cluster, options.PollInterval, (_, stop) => TrainAsync(stop));
             yield return new("junk-history-expiry", JobScope.Cluster, TimeSpan.FromHours(1), async (_, stop) =>
-                JobStep.MoreIf(await sent.TrimAsync(stop)));
+                JobStep.MoreIf(await sent.TrimAsync(stop) || await volumes.TrimAsync(stop)));
         }
 
         if (options.RspamdUrl is { } url)
@@ -68,12 +72,15 @@ internal sealed class LessonJobs(
         // The day is part of the identity, so that the nodes read the rescue rates again without new lessons too.
         var started = time.GetUtcNow();
         if (started >= _nextTraining && await lessons.CountAsync(due, cancellationToken) is var counts
-            && FormattableString.Invariant($"{options.LessonsMin} {started:d} {counts.Identity}") is var identity
+            && FormattableString.Invariant($"{RulesVersion} {options.LessonsMin} {started:d} {counts.Identity}")
+                is var identity
             && identity != state.Lessons)
         {
             var samples = await lessons.ListSamplesAsync(due, cancellationToken);
+            await classifier.SaveVolumesAsync(cancellationToken);
+            var delivered = await volumes.ReadAsync(SenderReputation.CountReports(samples), cancellationToken);
             var began = time.GetTimestamp();
-            var model = JunkTraining.Train(samples, options.LessonsMin);
+            var model = JunkTraining.Train(samples, options.LessonsMin, delivered);
             _nextTraining = started + (time.GetElapsedTime(began) * TrainingPauseFactor);
             await models.SaveAsync(model, identity, cancellationToken);
             await classifier.LoadAsync(cancellationToken);

@@ -56,6 +56,7 @@ internal sealed class ClassifierInspector(
 
         var scores = scored.Scores;
         var filed = scores.Where(IsFiled).Select(static score => score.Reader).ToList();
+        classifier.CountPassed(scored.Sender, scores.Count - filed.Count);
         var exempt = filed.Count == 0 ? []
             : await unseen.FindAsync(filed, message.Envelope.Recipients, cancellationToken);
 

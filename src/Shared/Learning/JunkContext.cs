@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace MailCluster.Shared.Learning;
 
 /// <summary>
-/// Holds the model's data besides its weights: the reputation of proved domains, the languages in which the host has
+/// Holds the model's data besides its weights: the reputation of proved senders, the languages in which the host has
 /// seen enough wanted mail, and each tenant's corrections (decision 83).
 /// </summary>
 internal sealed class JunkContext
@@ -16,27 +16,22 @@ internal sealed class JunkContext
     /// <summary>A user's correction is compared with this many of the user's latest junk lessons.</summary>
     private const int RetractionsMax = 100;
 
-    private readonly Dictionary<(FactKind Kind, long Subject), Audience> _facts;
+    private readonly Dictionary<(JunkFactKind Kind, long Subject), Audience> _facts;
     private readonly ILookup<TenantId, Correction> _corrections;
 
-    private JunkContext(IEnumerable<Fact> facts, IEnumerable<Correction> corrections)
+    private JunkContext(IEnumerable<JunkFact> facts, IEnumerable<Correction> corrections)
     {
         _facts = facts.ToDictionary(static fact => (fact.Kind, fact.Subject), static fact => fact.Audience);
         _corrections = corrections.ToLookup(static one => one.Teacher.Tenant);
     }
 
-    /// <summary>The numbers are stored.</summary>
-    private enum FactKind : long
-    {
-        FamiliarLanguage = 0,
-        JunkDomain = 1,
-        WantedDomain = 2,
-        KeptNotices = 3,
-    }
-
     /// <param name="trusted">Those of the lessons that the weights were built from.</param>
-    public static JunkContext Of(IReadOnlyList<JunkSample> all, JunkSample[] trusted, int lessonsMin) => new(
-        [.. FindLanguages(trusted, lessonsMin), .. FindNotices(trusted, lessonsMin), .. FindReputations(trusted)],
+    public static JunkContext Of(
+        IReadOnlyList<JunkSample> all, JunkSample[] trusted, int lessonsMin, SenderVolumes volumes) => new(
+        [
+            .. FindLanguages(trusted, lessonsMin), .. FindNotices(trusted, lessonsMin),
+            .. SenderReputation.Find(trusted, volumes).DistinctBy(static fact => (fact.Kind, fact.Subject)),
+        ],
         FindCorrections(all, trusted));
 
     /// <param name="bytes">Empty for a model of version 0.7.0, which is then in doubt about every message.</param>
@@ -49,13 +44,14 @@ internal sealed class JunkContext
 
         var end = sizeof(long) + (int)BitConverter.ToInt64(bytes);
         return new(
-            MemoryMarshal.Cast<byte, Fact>(bytes[sizeof(long)..end]).ToArray(),
+            MemoryMarshal.Cast<byte, JunkFact>(bytes[sizeof(long)..end]).ToArray(),
             MemoryMarshal.Cast<byte, Correction>(bytes[end..]).ToArray());
     }
 
     public byte[] Write()
     {
-        Fact[] facts = [.. _facts.Select(static each => new Fact(each.Key.Kind, each.Key.Subject, each.Value))];
+        JunkFact[] facts =
+            [.. _facts.Select(static each => new JunkFact(each.Key.Kind, each.Key.Subject, each.Value))];
         Correction[] corrections = [.. _corrections.SelectMany(static tenant => tenant)];
         var first = MemoryMarshal.AsBytes(facts.AsSpan());
         return [.. BitConverter.GetBytes((long)first.Length), .. first, .. MemoryMarshal.AsBytes(corrections.AsSpan())];
@@ -65,17 +61,17 @@ internal sealed class JunkContext
     public List<string> DoubtsAbout(MessageProfile message, JunkReader reader)
     {
         List<string> doubts = [];
-        if (message.Sender.IsProved ? !Holds(FactKind.JunkDomain, message.Sender.Domain, reader) : message.MayBeProved)
+        if (message.Sender.IsProved ? !IsKnownForJunk(message.Sender, reader) : message.MayBeProved)
         {
-            doubts.Add("its domain is not known for junk");
+            doubts.Add("its sender is not known for junk");
         }
 
-        if (Holds(FactKind.WantedDomain, message.Sender.Domain, reader))
+        if (message.Sender.IsProved && IsWanted(message.Sender, reader))
         {
-            doubts.Add("users want mail from its domain");
+            doubts.Add("users want mail from its sender");
         }
 
-        if (!Holds(FactKind.FamiliarLanguage, message.Style.Language, reader))
+        if (!Holds(JunkFactKind.FamiliarLanguage, message.Style.Language, reader))
         {
             doubts.Add("few wanted messages are in its language");
         }
@@ -85,7 +81,7 @@ internal sealed class JunkContext
 
     /// <summary>Returns whether the model has learned newsletters and invoices in the message's language.</summary>
     public bool KnowsNotices(MessageProfile message, JunkReader reader) =>
-        Holds(FactKind.KeptNotices, message.Style.Language, reader);
+        Holds(JunkFactKind.KeptNotices, message.Style.Language, reader);
 
     /// <summary>Returns for whom in the tenant a correction makes the message junk, or wanted.</summary>
     public HashSet<(Audience Audience, bool IsJunk)> CorrectionsOf(TenantId tenant, MessageProfile message) =>
@@ -95,35 +91,22 @@ internal sealed class JunkContext
     ];
 
     /// <summary>The words of one tenant count only for that tenant, so the same holds for its language.</summary>
-    private static IEnumerable<Fact> FindLanguages(JunkSample[] samples, int lessonsMin) =>
+    private static IEnumerable<JunkFact> FindLanguages(JunkSample[] samples, int lessonsMin) =>
         from language in samples.DistinctBy(static sample => (sample.IsJunk, sample.Checksum))
             .GroupBy(static sample => sample.Style.Language)
         let wanted = language.Where(static sample => !sample.IsJunk).ToArray()
         where wanted.Length * 2 >= lessonsMin && wanted.Length * JunkTraining.BoostMax >= language.Count()
-        select new Fact(
-            FactKind.FamiliarLanguage, language.Key, JunkTraining.MainTeacher(wanted, lessonsMin).Audience);
+        select new JunkFact(
+            JunkFactKind.FamiliarLanguage, language.Key, JunkTraining.MainTeacher(wanted, lessonsMin).Audience);
 
     /// <summary>Notices are HTML mail that users keep without answering it. Each proved domain counts once.</summary>
-    private static IEnumerable<Fact> FindNotices(JunkSample[] samples, int lessonsMin) =>
+    private static IEnumerable<JunkFact> FindNotices(JunkSample[] samples, int lessonsMin) =>
         from language in samples
             .Where(static sample => sample is { Kind: LessonKind.Kept, Style.IsHtml: true, Sender.IsProved: true })
             .GroupBy(static sample => sample.Style.Language)
         where language.DistinctBy(static sample => sample.Sender.Domain).Count() * 5 >= lessonsMin
-        select new Fact(FactKind.KeptNotices, language.Key, JunkTraining.MainTeacher(language, lessonsMin).Audience);
-
-    /// <summary>
-    /// Users count, not messages. Some users move a shop's advertising to Junk while others keep its invoices, so a
-    /// domain is known for junk only if a large majority says so.
-    /// </summary>
-    private static IEnumerable<Fact> FindReputations(JunkSample[] samples) =>
-        from domain in samples.Where(static sample => sample.Sender.IsProved)
-            .GroupBy(static sample => sample.Sender.Domain, static sample => (sample.IsJunk, sample.Teacher))
-        let users = domain.Distinct().ToLookup(static vote => vote.IsJunk, static vote => vote.Teacher)
-        let isJunk = users.Contains(true)
-        where !isJunk || users[true].Count() > 3 * users[false].Count()
-        select new Fact(
-            isJunk ? FactKind.JunkDomain : FactKind.WantedDomain, domain.Key,
-            users[isJunk].Aggregate(static (all, one) => all.And(one)).Audience);
+        select new JunkFact(
+            JunkFactKind.KeptNotices, language.Key, JunkTraining.MainTeacher(language, lessonsMin).Audience);
 
     /// <summary>A user whom the own colleagues contradict cannot make mail junk for them.</summary>
     private static IEnumerable<Correction> FindCorrections(IReadOnlyList<JunkSample> all, JunkSample[] trusted)
@@ -145,8 +128,15 @@ internal sealed class JunkContext
         return corrections.Take(CorrectionsMax);
     }
 
-    private bool Holds(FactKind kind, long subject, JunkReader reader) =>
+    private bool Holds(JunkFactKind kind, long subject, JunkReader reader) =>
         _facts.TryGetValue((kind, subject), out var audience) && audience.Includes(reader);
 
-    private readonly record struct Fact(FactKind Kind, long Subject, Audience Audience);
+    private bool IsKnownForJunk(JunkSender sender, JunkReader reader) =>
+        Holds(JunkFactKind.JunkAddress, sender.Address, reader)
+        || (Holds(JunkFactKind.JunkDomain, sender.Domain, reader)
+            && !Holds(JunkFactKind.ToleratedAddress, sender.Address, reader));
+
+    private bool IsWanted(JunkSender sender, JunkReader reader) =>
+        Holds(JunkFactKind.WantedDomain, sender.Domain, reader)
+        || Holds(JunkFactKind.WantedAddress, sender.Address, reader);
 }

@@ -27,17 +27,21 @@ internal static class JunkTraining
     private const int ClearMargin = 35;
 
     /// <param name="lessonsMin">The number of junk lessons, and of wanted ones, below which the result is null.</param>
-    public static JunkModel? Train(IReadOnlyList<JunkSample> samples, int lessonsMin)
+    public static JunkModel? Train(IReadOnlyList<JunkSample> samples, int lessonsMin, SenderVolumes? volumes = null)
     {
         var trusted = WithoutDistrusted([.. samples], static one => one.Teacher with { User = default }, lessonsMin);
         trusted = WithoutDistrusted(trusted, static one => one.Teacher, lessonsMin);
-        return Fit(trusted, lessonsMin)?.With(JunkContext.Of(samples, trusted, lessonsMin));
+        return Fit(trusted, lessonsMin)
+            ?.With(JunkContext.Of(samples, trusted, lessonsMin, volumes ?? SenderVolumes.None));
     }
 
     /// <summary>Returns the tenant, and then the user, from whom nearly all the lessons come.</summary>
-    public static JunkReader MainTeacher(IEnumerable<JunkSample> lessons, int lessonsMin)
+    public static JunkReader MainTeacher(IEnumerable<JunkSample> lessons, int lessonsMin) =>
+        SoleTeacher(lessons, Math.Max(lessonsMin / 4, 1));
+
+    /// <summary>Returns the tenant, and then the user, unless the others have given this many lessons.</summary>
+    public static JunkReader SoleTeacher(IEnumerable<JunkSample> lessons, int othersMin)
     {
-        var othersMin = Math.Max(lessonsMin / 4, 1);
         var tenant = lessons.GroupBy(static sample => sample.Teacher.Tenant).MaxBy(static each => each.Count())!;
         var user = tenant.GroupBy(static sample => sample.Teacher).MaxBy(static each => each.Count())!;
         return lessons.Count() - tenant.Count() >= othersMin ? default

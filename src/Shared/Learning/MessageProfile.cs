@@ -5,6 +5,9 @@ namespace MailCluster.Shared.Learning;
 internal readonly record struct JunkSender(long Address, long Domain)
 {
     public bool IsProved => Domain != 0;
+
+    /// <summary>The key for all addresses of the domain together.</summary>
+    public JunkSender WholeDomain() => new(0, Domain);
 }
 
 /// <param name="Language">A result of <see cref="LanguageGuess"/>, or 0 for junk that version 0.7.0 has read.</param>
