@@ -45,5 +45,23 @@ internal static class AuthorProof
         return namesOther || hasFailed ? null : domain;
     }
 
-    private static string? DomainOf(string address) => QueryName.From(address[(address.LastIndexOf('@') + 1)..]);
+    /// <summary>
+    /// Returns the domain of a valid DKIM signature, such as that of a sending service. It returns null if there is
+    /// none, or if the author's DMARC policy disowns the message.
+    /// </summary>
+    public static string? SignerOf(IReadOnlyList<OriginVerdict> verdicts)
+    {
+        var isDisowned = verdicts.SelectMany(static verdict => verdict.Properties)
+            .Any(static property => property is { Name: "policy.dmarc", Value: "quarantine" or "reject" });
+        if (isDisowned)
+        {
+            return null;
+        }
+
+        return verdicts.Where(static verdict => verdict is { Method: OriginMethod.Dkim, Code: OriginResult.Pass })
+            .SelectMany(static verdict => verdict.Properties).Where(static property => property.Name == "header.d")
+            .Select(static property => DomainOf(property.Value)).Min(StringComparer.Ordinal);
+    }
+
+    public static string? DomainOf(string address) => QueryName.From(address[(address.LastIndexOf('@') + 1)..]);
 }

@@ -22,10 +22,28 @@ internal sealed class ProfileReader(IBodyStore bodies, string resultsName)
 {
     /// <summary>The hashes need no key, like those of correspondents.</summary>
     public static async ValueTask<JunkSender> SenderOfAsync(
-        IOctets message, IReadOnlyList<OriginVerdict> checks, CancellationToken cancellationToken) =>
-        await MessageAuthors.ReadAsync(message, cancellationToken) is not [var author] ? default : new(
-            CorrespondentStore.HashOf(author),
-            AuthorProof.ProvedDomainOf(author, checks) is { } domain ? CorrespondentStore.HashOf($"*@{domain}") : 0);
+        IOctets message, IReadOnlyList<OriginVerdict> checks, CancellationToken cancellationToken)
+    {
+        if (await MessageAuthors.ReadAsync(message, cancellationToken) is not [var author])
+        {
+            return default;
+        }
+
+        if (AuthorProof.ProvedDomainOf(author, checks) is { } domain)
+        {
+            return new(CorrespondentStore.HashOf(author), CorrespondentStore.HashOf($"*@{domain}"));
+        }
+
+        // Anybody can sign mail with another's address, so the signer is part of the sender's identity.
+        if (AuthorProof.SignerOf(checks) is { } signer)
+        {
+            return new(
+                CorrespondentStore.HashOf($"{signer} {author}"),
+                CorrespondentStore.HashOf($"{signer} *@{AuthorProof.DomainOf(author)}"));
+        }
+
+        return new(CorrespondentStore.HashOf(author), 0);
+    }
 
     /// <summary>Returns whether the classifier called a stored message junk when it arrived.</summary>
     public static bool WasFiled(byte[] stored) => FieldsOf(stored, ScoreField.Name).FirstOrDefault() is { } value

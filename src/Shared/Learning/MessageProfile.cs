@@ -1,7 +1,7 @@
 namespace MailCluster.Shared.Learning;
 
 /// <summary>Hashes of a message's From address. Both are 0 unless it has exactly one.</summary>
-/// <param name="Domain">0 unless SPF or DKIM has proved the domain.</param>
+/// <param name="Domain">0 unless SPF or DKIM has proved the domain, or a sending service has signed.</param>
 internal readonly record struct JunkSender(long Address, long Domain)
 {
     public bool IsProved => Domain != 0;
