@@ -68,7 +68,8 @@ internal sealed class InitQuestions(Terminal terminal)
 
     private readonly Option<bool> _rspamd = new("--rspamd")
     {
-        Description = "Has rspamd on this machine scan incoming mail and learn from users, and writes its settings.",
+        Description = "Has rspamd on this machine scan incoming mail and learn from users, and writes its settings. "
+            + "Recommended for providers.",
     };
 
     /// <summary>The options for the first account, which only a single host gets from init.</summary>

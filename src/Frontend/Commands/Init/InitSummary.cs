@@ -21,7 +21,7 @@ internal static class InitSummary
             .. Created(request, options, target), "",
             .. Records(request, records), "",
             .. ClientSettings(request, options), "",
-            .. request.UsesRspamd ? RspamdSetup.Steps(target) : [],
+            .. request.UsesRspamd ? RspamdSetup.Steps(target) : RspamdSetup.Recommendation,
             .. NextSteps(options, new CommandHints(target.FullPath)), "",
         ];
         return string.Join('\n', lines);

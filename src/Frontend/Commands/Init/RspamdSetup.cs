@@ -5,6 +5,14 @@ internal static class RspamdSetup
 {
     private const string FileName = "rspamd.conf.override";
 
+    /// <summary>The lines that init prints without "--rspamd".</summary>
+    public static string[] Recommendation =>
+    [
+        "If you host mail for others, we recommend rspamd. The built-in classifier misses most junk from",
+        "new domains that pass DMARC. To add rspamd, install it and set Junk.Rspamd (see junk.md).",
+        "",
+    ];
+
     /// <summary>Writes the file beside the node's configuration. A file that is already there is kept.</summary>
     public static async Task WriteAsync(ConfigurationTarget target)
     {
