@@ -80,8 +80,11 @@ internal sealed class ProfileReader(IBodyStore bodies, string resultsName)
         {
             var count = await message.ReadAsync(0, buffer.AsMemory(0, length), cancellationToken);
             var (features, style) = await JunkFeatures.ReadAsync(bodies, buffer.AsMemory(0, count), seed, resultsName);
-            return new(features, style, await SenderOfAsync(message, checks, cancellationToken))
+            var sender = await SenderOfAsync(message, checks, cancellationToken);
+            var passesDmarc = checks.Any(static one => one is { Method: OriginMethod.Dmarc, Code: OriginResult.Pass });
+            return new(features, style, sender)
             {
+                IsWeaklyProved = sender.IsProved && !passesDmarc,
                 MayBeProved = checks.Any(static check => check.Code == OriginResult.TempError),
             };
         }

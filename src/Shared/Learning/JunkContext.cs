@@ -64,6 +64,12 @@ internal sealed class JunkContext
         if (message.Sender.IsProved ? !IsKnownForJunk(message.Sender, reader) : message.MayBeProved)
         {
             doubts.Add("its sender is not known for junk");
+
+            // The weights take a missing DMARC pass for a sign of junk, which would use up the first doubt.
+            if (message.IsWeaklyProved)
+            {
+                doubts.Add("its sender is proved without DMARC");
+            }
         }
 
         if (message.Sender.IsProved && IsWanted(message.Sender, reader))

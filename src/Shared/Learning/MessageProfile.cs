@@ -19,6 +19,9 @@ internal sealed record MessageProfile(uint[] Features, TextStyle Style, JunkSend
 {
     /// <summary>A DNS failure has left open whether the sender is proved.</summary>
     public bool MayBeProved { get; init; }
+
+    /// <summary>The sender is proved, but not by DMARC.</summary>
+    public bool IsWeaklyProved { get; init; }
 }
 
 /// <summary>A message that a user has treated as junk or as wanted.</summary>
