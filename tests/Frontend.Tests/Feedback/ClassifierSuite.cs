@@ -15,7 +15,7 @@ public sealed class SqliteClassifierTests(SqliteFeedbackNode node) : ClassifierS
 public sealed class PostgresClassifierTests(PostgresFeedbackNode node) : ClassifierSuite(node);
 
 /// <summary>Two tenants have taught the classifier, and the mail of a third one is judged.</summary>
-public abstract class ClassifierSuite(FeedbackNode node) : LearningUsers(node), IAsyncLifetime
+public abstract partial class ClassifierSuite(FeedbackNode node) : LearningUsers(node), IAsyncLifetime
 {
     private string[] _tenants = [];
     private string _far = "";

@@ -67,8 +67,8 @@ public abstract class FeedbackNode(bool isCluster) : ManagedNode(isCluster, hasM
             login is null ? SecureSocketOptions.None : SecureSocketOptions.StartTls, Cancelled);
         await (login is null ? Task.CompletedTask
             : client.AuthenticateAsync(new SaslMechanismPlain(login, Password), Cancelled));
-        await client.SendAsync(
-            message, MailboxAddress.Parse(sender), recipients.Split(' ').Select(MailboxAddress.Parse), Cancelled);
+        var from = sender.Length == 0 ? new MailboxAddress("", "") : MailboxAddress.Parse(sender);
+        await client.SendAsync(message, from, recipients.Split(' ').Select(MailboxAddress.Parse), Cancelled);
         await client.DisconnectAsync(quit: true, Cancelled);
     }
 

@@ -35,7 +35,7 @@ public abstract class LearningUsers(FeedbackNode node)
         {
             for (var number = 10; number < 22; number++)
             {
-                await SendAsync($"taught@{domain}", address, $"{text} {address} {number}");
+                await SendAsync($"taught{number}@{domain}", address, $"{text} {address} {number}");
             }
 
             await MoveAsync(address, "INBOX", folder, [.. Enumerable.Range(0, 12)]);

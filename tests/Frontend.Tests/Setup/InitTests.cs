@@ -111,6 +111,7 @@ public sealed class InitTests : IDisposable
         Assert.Equal(255, rsa.Split('"')[1].Length);
         Assert.Single(lines, line => line.StartsWith("_dmarc.", StringComparison.Ordinal));
         Assert.Contains("  IMAP       port 993 (SSL/TLS) or port 143 (STARTTLS)", lines);
+        Assert.Contains(lines, line => line.Contains("we recommend rspamd", StringComparison.Ordinal));
         Assert.Contains("  SMTP       port 465 (SSL/TLS) or port 587 (STARTTLS)", lines);
         var password = Assert.Single(lines, line => line.StartsWith("  Password", StringComparison.Ordinal))
             .Split(' ', StringSplitOptions.RemoveEmptyEntries)[1];

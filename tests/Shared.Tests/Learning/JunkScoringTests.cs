@@ -27,6 +27,44 @@ public sealed class JunkScoringTests
     }
 
     [Theory]
+    [InlineData(2, 2, false)]
+    [InlineData(4, 4, false)]
+    [InlineData(5, 15, true)]
+    [InlineData(5, 16, false)]
+    [InlineData(50, 5000, false)]
+    public void Reports_count_in_proportion_to_the_delivered_mail(int reports, long copies, bool isFiled)
+    {
+        var model = Train(Reports(reports, addresses: 1), new(0, new Dictionary<JunkSender, long> { [Shop] = copies }));
+
+        Assert.Equal(isFiled, IsFiled(model, Junk() with { Sender = Shop }, Bystander));
+    }
+
+    [Theory]
+    [InlineData(1, 12, 0, false)]
+    [InlineData(2, 12, 0, false)]
+    [InlineData(3, 12, 0, true)]
+    [InlineData(3, 100, 0, false)]
+    [InlineData(3, 15, 3, false)]
+    public void Reputation_reaches_another_address_only_if_the_whole_domain_sends_junk(
+        int addresses, long ofDomain, long ofAddress, bool isFiled)
+    {
+        var billing = Shop with { Address = 99 };
+        var copies = new Dictionary<JunkSender, long> { [Shop.WholeDomain()] = ofDomain, [billing] = ofAddress };
+
+        var model = Train(Reports(12, addresses), new(0, copies));
+
+        Assert.Equal(isFiled, IsFiled(model, Junk() with { Sender = billing }, Bystander));
+    }
+
+    [Fact]
+    public void Reports_from_before_the_counted_time_are_no_reputation()
+    {
+        var model = Train(Reports(12, addresses: 1), SenderVolumes.None with { Since = 1 });
+
+        Assert.False(IsFiled(model, Junk() with { Sender = Shop }, Bystander));
+    }
+
+    [Theory]
     [InlineData(19, false)]
     [InlineData(20, true)]
     public void Notices_are_known_once_users_keep_those_of_enough_domains(int domains, bool areKnown)
@@ -49,6 +87,16 @@ public sealed class JunkScoringTests
         var message = new MessageProfile([.. Enumerable.Range(1000, 200).Select(word => (uint)word)], default, Shop);
 
         Assert.True(IsFiled(Train([]), message, Bystander));
+    }
+
+    [Fact]
+    public void Proof_without_dmarc_is_a_second_doubt()
+    {
+        var message = Junk() with { Sender = Shop };
+        var context = Train([]).Context;
+
+        Assert.Single(context.DoubtsAbout(message, Bystander));
+        Assert.Equal(2, context.DoubtsAbout(message with { IsWeaklyProved = true }, Bystander).Count);
     }
 
     [Theory]
@@ -145,6 +193,10 @@ public sealed class JunkScoringTests
 
     private static MessageProfile Junk() => new(Lessons(9, true, 1).Single().Features, default, default);
 
+    /// <summary>Each report comes from another tenant.</summary>
+    private static IEnumerable<JunkSample> Reports(int count, int addresses) => Enumerable.Range(0, count)
+        .Select(at => Lessons(200 + at, true, 1).Single() with { Sender = new(1 + (at % addresses), Shop.Domain) });
+
     /// <summary>Twenty other tenants have moved the message to Junk.</summary>
     private static IEnumerable<JunkSample> Campaign() => Enumerable.Range(100, 20)
         .Select(user => Variant(Junk(), user, isJunk: true) with { Teacher = new(new(user), new(user)) });
@@ -156,9 +208,9 @@ public sealed class JunkScoringTests
         };
 
     /// <summary>The model passes through its stored form, as on its way to a node.</summary>
-    private static JunkModel Train(IEnumerable<JunkSample> more)
+    private static JunkModel Train(IEnumerable<JunkSample> more, SenderVolumes? volumes = null)
     {
-        var model = JunkTraining.Train([.. Honest(), .. more], LessonsMin)!;
+        var model = JunkTraining.Train([.. Honest(), .. more], LessonsMin, volumes)!;
         return JunkModel.Read(model.Write())!.With(JunkContext.Read(model.Context.Write()));
     }
 
