@@ -1,5 +1,6 @@
 using MailCluster.Remote.Origin;
 using MailCluster.Remote.SenderChecks;
+using MailCluster.Shared.Smtp;
 
 namespace MailCluster.Intake.Inspection;
 
@@ -26,5 +27,41 @@ internal static class AuthorProof
                 && $".{domain}".EndsWith($".{proven}", StringComparison.Ordinal)) ? domain : null;
     }
 
-    private static string? DomainOf(string address) => QueryName.From(address[(address.LastIndexOf('@') + 1)..]);
+    /// <summary>
+    /// Returns the domain if it is proved, or if nothing contradicts it: the envelope names no other domain, and
+    /// neither SPF nor DMARC has failed. Otherwise it returns null.
+    /// </summary>
+    public static string? PlausibleDomainOf(string author, SmtpPath sender, IReadOnlyList<OriginVerdict> verdicts)
+    {
+        if (ProvedDomainOf(author, verdicts) is { } proved)
+        {
+            return proved;
+        }
+
+        var domain = DomainOf(author);
+        var namesOther = sender.Domain is { } named && DomainOf(named) != domain;
+        var hasFailed = verdicts.Any(static verdict => verdict is
+            { Method: OriginMethod.Spf or OriginMethod.Dmarc, Code: OriginResult.Fail or OriginResult.SoftFail });
+        return namesOther || hasFailed ? null : domain;
+    }
+
+    /// <summary>
+    /// Returns the domain of a valid DKIM signature, such as that of a sending service. It returns null if there is
+    /// none, or if the author's DMARC policy disowns the message.
+    /// </summary>
+    public static string? SignerOf(IReadOnlyList<OriginVerdict> verdicts)
+    {
+        var isDisowned = verdicts.SelectMany(static verdict => verdict.Properties)
+            .Any(static property => property is { Name: "policy.dmarc", Value: "quarantine" or "reject" });
+        if (isDisowned)
+        {
+            return null;
+        }
+
+        return verdicts.Where(static verdict => verdict is { Method: OriginMethod.Dkim, Code: OriginResult.Pass })
+            .SelectMany(static verdict => verdict.Properties).Where(static property => property.Name == "header.d")
+            .Select(static property => DomainOf(property.Value)).Min(StringComparer.Ordinal);
+    }
+
+    public static string? DomainOf(string address) => QueryName.From(address[(address.LastIndexOf('@') + 1)..]);
 }

@@ -1,10 +1,13 @@
 namespace MailCluster.Shared.Learning;
 
 /// <summary>Hashes of a message's From address. Both are 0 unless it has exactly one.</summary>
-/// <param name="Domain">0 unless SPF or DKIM has proved the domain.</param>
+/// <param name="Domain">0 unless SPF or DKIM has proved the domain, or a sending service has signed.</param>
 internal readonly record struct JunkSender(long Address, long Domain)
 {
     public bool IsProved => Domain != 0;
+
+    /// <summary>The key for all addresses of the domain together.</summary>
+    public JunkSender WholeDomain() => new(0, Domain);
 }
 
 /// <param name="Language">A result of <see cref="LanguageGuess"/>, or 0 for junk that version 0.7.0 has read.</param>
@@ -16,6 +19,9 @@ internal sealed record MessageProfile(uint[] Features, TextStyle Style, JunkSend
 {
     /// <summary>A DNS failure has left open whether the sender is proved.</summary>
     public bool MayBeProved { get; init; }
+
+    /// <summary>The sender is proved, but not by DMARC.</summary>
+    public bool IsWeaklyProved { get; init; }
 }
 
 /// <summary>A message that a user has treated as junk or as wanted.</summary>
