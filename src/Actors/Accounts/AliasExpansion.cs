@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Smtp;
@@ -13,7 +15,8 @@ namespace MailCluster.Actors.Accounts;
 internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsMax)
 {
     private readonly Queue<Target> _targets = new();
-    private readonly HashSet<(AddressName Name, AccountId? Confined)> _followed = [];
+    private readonly Dictionary<(AddressName Name, AccountId? Confined), MailboxId> _followed = [];
+    private readonly Dictionary<CopyTarget, MailboxId> _heldForwarders = [];
     private readonly HashSet<MailboxId> _seen = [];
     private readonly List<MailboxId> _mailboxes = [];
     private readonly HashSet<(SmtpPath Path, MailboxId? Owner, MailRoute Route)> _seenRemote = [];
@@ -23,6 +26,10 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     private bool _leavesTenant;
     private int _count;
     private int _listedDepth;
+    private bool _passesHeld;
+
+    /// <summary>The <see cref="Target.HeldForwarder"/> of the target that is being looked up.</summary>
+    private MailboxId _heldForwarder;
 
     /// <summary>The local mailboxes, in the order found and without duplicates.</summary>
     public IReadOnlyList<MailboxId> Mailboxes => _mailboxes;
@@ -30,9 +37,11 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     /// <summary>The remote addresses in the order found, once for each forwarder, whose sender list applies.</summary>
     public IReadOnlyList<Target> RemoteTargets => _remoteTargets;
 
-    /// <summary>Null if the alias neither leaves its tenant nor names a mailbox with a tag.</summary>
-    public AliasResult? Details => _leavesTenant || _tagged is not null
-        ? new(_leavesTenant, _tenants ?? [], _tagged ?? []) : null;
+    /// <summary>Null if the alias stays in its tenant, names no tag, and passes no held mailbox.</summary>
+    public AliasResult? Details => _leavesTenant || _tagged is not null || _passesHeld
+        ? new(_leavesTenant, _tenants ?? [], _tagged ?? []) { HeldForwarders = HeldForwarders } : null;
+
+    private Dictionary<CopyTarget, MailboxId>? HeldForwarders => _passesHeld ? _heldForwarders : null;
 
     /// <summary>Groups that do not admit this sender are left out. If it is null, no group is.</summary>
     public ProvedSender? Sender { get; init; }
@@ -61,7 +70,9 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     public bool TryNext(out Target target)
     {
         target = default;
-        return !LimitExceeded && _targets.TryDequeue(out target);
+        var hasNext = !LimitExceeded && _targets.TryDequeue(out target);
+        _heldForwarder = target.HeldForwarder;
+        return hasNext;
     }
 
     /// <param name="depth">The number of aliases between the recipient and this alias.</param>
@@ -73,6 +84,8 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
         AddressName name, string spelling, AliasRecord alias, int depth, MailboxId? owner, MailRoute route,
         AccountRecord? forwarder = null)
     {
+        var held = PassForwarder(forwarder);
+
         // The copy in a locked mailbox makes its quota limit the forwards that wait.
         var locked = forwarder is { IsLocked: true } ? forwarder : null;
         if (locked is not null)
@@ -94,7 +107,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
 
         // An alias that was first reached through a confined or locked user must still work for everybody else.
         var confined = forwarder is { MayForwardOutside: false } ? forwarder : null;
-        if (!_followed.Add((name, (confined ?? locked)?.Id)))
+        if (!TryBegin((name, (confined ?? locked)?.Id), held))
         {
             return;
         }
@@ -122,7 +135,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
                     target, isSameName ? new(spelling, target.Domain) : path, depth + 1, target == name, owner)
                 {
                     Route = route, IsWildcard = isSameName, Confined = confined, AliasDomain = name.Domain,
-                    Locked = locked,
+                    Locked = locked, HeldForwarder = held,
                 });
             }
         }
@@ -149,6 +162,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
             return false;
         }
 
+        RecordWay(new(account.Id.Mailbox));
         if (_seen.Add(account.Id.Mailbox))
         {
             _mailboxes.Add(account.Id.Mailbox);
@@ -175,6 +189,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
 
     public void AddRemote(in Target target)
     {
+        RecordWay(new(default, SmtpAddress.Write(target.Path)));
         if (_seenRemote.Add((target.Path, target.Owner, target.Route)))
         {
             _remoteTargets.Add(target);
@@ -209,6 +224,34 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
         }
     }
 
+    /// <summary>Returns the last held mailbox on the way to this user's targets, or 0.</summary>
+    private MailboxId PassForwarder(AccountRecord? forwarder)
+    {
+        if (forwarder is null)
+        {
+            return _heldForwarder;
+        }
+
+        RecordWay(new(forwarder.Id.Mailbox));
+        var isHeld = !forwarder.Allows(MailboxAction.Deliver);
+        _passesHeld |= isHeld;
+        return isHeld ? forwarder.Id.Mailbox : _heldForwarder;
+    }
+
+    /// <summary>An alias is followed once, and once more if only the second way to it passes no held mailbox.</summary>
+    private bool TryBegin((AddressName, AccountId?) alias, MailboxId held)
+    {
+        if (_followed.TryGetValue(alias, out var first) && (first == default || held != default))
+        {
+            return false;
+        }
+
+        _followed[alias] = held;
+        return true;
+    }
+
+    private void RecordWay(CopyTarget target) => WaitingForwards.AddWay(_heldForwarders, target, _heldForwarder);
+
     /// <param name="Path">The target as spelled in the alias.</param>
     /// <param name="IsItself">True if the alias lists itself, which means the user of that name.</param>
     /// <param name="Owner">
@@ -216,6 +259,9 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     /// </param>
     public readonly record struct Target(AddressName Name, SmtpPath Path, int Depth, bool IsItself, MailboxId? Owner)
     {
+        /// <summary>The last mailbox on the way here that a move holds, or 0.</summary>
+        public MailboxId HeldForwarder { get; init; }
+
         public bool IsForRelayDomain { get; init; }
 
         public bool FollowsMx { get; init; }

@@ -22,7 +22,8 @@ namespace MailCluster.Actors.Delivery;
 internal sealed record DeliveryFeatures(
     DeliveryFilters Filters, SpooledFilters SpooledFilters, SpooledInvitations Invitations, LocalCopies Copies,
     HeldMailboxes Held, SentCopies Sent, ArchiveCopies Archive, QuarantineSize Quarantine, LimitNotices Notices,
-    Rerouting Rerouting, HostedCopies Hosted, Func<AcceptedMessage, ValueTask> RecordSubject);
+    Rerouting Rerouting, HostedCopies Hosted, WaitingForwards Forwards,
+    Func<AcceptedMessage, ValueTask> RecordSubject);
 
 /// <summary>Builds delivery for the node, the simulation and the actor tests. They supply stores and options.</summary>
 internal static class DeliveryServices
@@ -32,7 +33,7 @@ internal static class DeliveryServices
         .AddSingleton<LocalCopies>().AddSingleton<SentCopies>().AddSingleton<ArchiveCopies>()
         .AddSingleton<ArchiveLoops>().AddSingleton<SpooledInvitations>().AddSingleton<SchedulingMetrics>()
         .AddSingleton<MailboxQuotas>().AddSingleton<QuotaMetrics>().AddSingleton<MailboxOwners>()
-        .AddSingleton<HostedCopies>().AddSingleton<GatewayReturns>()
+        .AddSingleton<HostedCopies>().AddSingleton<GatewayReturns>().AddSingleton<WaitingForwards>()
         .AddSingleton<QuarantineSize>().AddSingleton<Rerouting>().AddFilters(hostName).AddOutgoing(hostName)
         .AddSingleton(static node => new Spool(
             node.Get<ActorSystem>(), node.Get<MailboxRegion>(), node.Get<ISpoolStore>(), node.Get<SpoolOptions>(),
@@ -74,6 +75,7 @@ internal static class DeliveryServices
             node.Get<ILoggerFactory>())
         {
             Owners = node.Get<MailboxOwners>(),
+            Forwards = node.Get<WaitingForwards>(),
             Mail = node.Get<SystemMail>(),
         });
 

@@ -133,6 +133,8 @@ public sealed class ElsewhereRows(
 
     internal void Committed(ImmutableArray<SpoolRow> rows) => tells.Committed(rows);
 
+    internal void BecameDue(QueueKey queue) => tells.BecameDue(queue);
+
     /// <summary>A forwarded copy names its original recipient (RFC 3461 §5.2.1).</summary>
     private static ReportWishes DsnOptionsOf(SmtpTransaction envelope, SmtpRecipient to, RemoteTarget target)
     {

@@ -80,8 +80,11 @@ internal sealed class MailPlanner(
         return new(refused.Bodies, [.. rows]) { Extra = [.. refused.Extra, .. WebhookEvent.OfHeld(rows)] };
     }
 
-    public ImmutableArray<SpoolRow> RowsOf(MailPlan plan) =>
-        LocalRows(plan.Message, plan.Mailboxes).AddRange(remote?.Of(plan.Message, time.GetUtcNow()) ?? []);
+    public ImmutableArray<SpoolRow> RowsOf(MailPlan plan)
+    {
+        var rows = LocalRows(plan.Message, plan.Mailboxes).AddRange(remote?.Of(plan.Message, time.GetUtcNow()) ?? []);
+        return features?.Forwards.Defer(rows, plan.Message.Envelope.Recipients) ?? rows;
+    }
 
     /// <summary>Plans mail that the node has written. It has the null sender, so that it is never answered.</summary>
     /// <param name="user">The address for which an automatic reply is sent; its suspension stops the reply.</param>

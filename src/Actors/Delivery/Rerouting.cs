@@ -20,7 +20,7 @@ namespace MailCluster.Actors.Delivery;
 /// <remarks>The methods throw <see cref="StoreUnavailableException"/>.</remarks>
 internal sealed class Rerouting(
     AccountDirectory directory, MailboxOwners owners, ISpoolStore store, ElsewhereRows remote, ICommitter committer,
-    MailTrace trace)
+    MailTrace trace, WaitingForwards forwards)
 {
     private const int PageRows = 500;
 
@@ -43,16 +43,47 @@ internal sealed class Rerouting(
         foreach (var row in rows.Where(static row => !StaysHere(row)))
         {
             var relayed = Relayed(row, user);
+            var dropped = await forwards.ListAsync(row, isDeep: true);
             var plan = new SpoolPlan([], [relayed])
             {
+                Extra = [.. dropped.Select(static each => new StoreOperation.TakeSpooled(each.Id))],
                 Charges = ElsewhereRows.IsOwn(relayed) && relayed.Envelope.Origin is { } origin
                     ? await remote.CountAsync(origin.User, origin.Tenant, 1) : [],
             };
-            hasMoved |= await ReplaceAsync(row, plan, guard, spool.Committed) || (!plan.Charges.IsEmpty
+            var isReplaced = await ReplaceAsync(row, plan, guard, spool.Committed) || (!plan.Charges.IsEmpty
                 && await ReplaceAsync(row, await spool.Planner.HoldAsync(plan), guard, spool.Committed));
+            if (isReplaced)
+            {
+                hasMoved = true;
+                dropped.ForEach(each => SpoolSender.Trace(
+                    trace, each, TraceKind.Waiting, "routed again: the relay host applies the user's forwarding"));
+            }
         }
 
         return hasMoved;
+    }
+
+    /// <summary>Makes the forwards due that wait for these rows. Call it before the rows end here.</summary>
+    public async ValueTask ReleaseForwardsAsync(ImmutableArray<SpoolRow> rows, ShardEpoch guard, Spool spool)
+    {
+        List<SpoolRow> due = [];
+        foreach (var row in rows)
+        {
+            due.AddRange(await forwards.ListAsync(row, isDeep: false));
+        }
+
+        if (due.Count == 0)
+        {
+            return;
+        }
+
+        var at = DateTimeOffset.UnixEpoch;
+        if (!await CommitAsync([.. due.Select(row => new StoreOperation.DeferSpooled(row.Id, 0, at, null))], guard))
+        {
+            throw new StoreUnavailableException("The forwards of held mail could not be released.");
+        }
+
+        spool.BecameDue(due);
     }
 
     /// <summary>Queues a relay host's row for the mailbox and forwarding of its user, if that user is here.</summary>
@@ -85,7 +116,7 @@ internal sealed class Rerouting(
     public ImmutableArray<SpoolRow> CopiesOf(SpoolRow row, RecipientVerdict.Local to, string recipient, int hops)
     {
         var tls = row.Remote!.Marks & SpoolMarks.RequiresTls;
-        return
+        ImmutableArray<SpoolRow> copies =
         [
             .. to.Mailboxes.Select(mailbox => Renewed(row) with
             {
@@ -99,6 +130,7 @@ internal sealed class Rerouting(
                 Remote = RemoteCopy.For(row.Envelope.Origin!, far, tls | (SpoolMarks)(hops * RemoteCopy.LocalHop)),
             }),
         ];
+        return forwards.Defer(copies, to);
     }
 
     /// <summary>Lists the rows that wait for a domain's relay host, although their users are here.</summary>
@@ -116,7 +148,7 @@ internal sealed class Rerouting(
                 new(Domain: domain), page.IsEmpty ? default : page[^1].Id, PageRows, CancellationToken.None);
             foreach (var row in page)
             {
-                if (await FindUserHereAsync(row) is not null)
+                if (!forwards.IsWaiting(row) && await FindUserHereAsync(row) is not null)
                 {
                     yield return row;
                 }
@@ -159,7 +191,7 @@ internal sealed class Rerouting(
                 row.Traits.HasFlag(MessageTraits.RequiresTls) ? SpoolMarks.RequiresTls : SpoolMarks.None),
 
             // The relay host may have passed the message here through the same alias.
-            Traits = row.Traits | MessageTraits.LoopChecked,
+            Traits = (row.Traits & ~WaitingForwards.Awaited) | MessageTraits.LoopChecked,
         };
     }
 
@@ -174,23 +206,30 @@ internal sealed class Rerouting(
         SpoolRow row, SpoolPlan plan, ShardEpoch guard, Action<ImmutableArray<SpoolRow>> committed,
         string reason = "the user is at the relay host")
     {
+        if (!await CommitAsync([.. plan.Operations, new StoreOperation.TakeSpooled(row.Id)], guard))
+        {
+            return false;
+        }
+
+        SpoolSender.Trace(trace, row, TraceKind.Waiting, $"routed again: {reason}");
+        committed(plan.Rows);
+        return true;
+    }
+
+    private async Task<bool> CommitAsync(StoreOperation[] operations, ShardEpoch guard)
+    {
         var unit = new CommitUnit(1);
         if (guard.Epoch != 0)
         {
             unit.Guard(guard);
         }
 
-        unit.Contribute(committer, null, [.. plan.Operations, new StoreOperation.TakeSpooled(row.Id)]);
-        switch (await unit.Completion)
+        unit.Contribute(committer, null, operations);
+        return await unit.Completion switch
         {
-            case CommitOutcome.Committed:
-                SpoolSender.Trace(trace, row, TraceKind.Waiting, $"routed again: {reason}");
-                committed(plan.Rows);
-                return true;
-            case CommitOutcome.Refused:
-                return false;
-            case var outcome:
-                throw new StoreUnavailableException($"The store is not accepting writes: {outcome}.");
-        }
+            CommitOutcome.Committed => true,
+            CommitOutcome.Refused => false,
+            var outcome => throw new StoreUnavailableException($"The store is not accepting writes: {outcome}."),
+        };
     }
 }

@@ -163,6 +163,16 @@ public sealed partial class Spool
         NotifyOfHeld(rows);
     }
 
+    /// <summary>Wakes the mailboxes and queues of rows that were stored earlier.</summary>
+    internal void BecameDue(IReadOnlyList<SpoolRow> rows)
+    {
+        Wake([.. rows.Where(static row => row.Remote is null).Select(static row => row.Mailbox).Distinct()]);
+        foreach (var queue in rows.Select(static row => row.Remote?.Queue).OfType<QueueKey>().Distinct())
+        {
+            _remoteRows?.BecameDue(queue);
+        }
+    }
+
     /// <summary>Tells a user about a sending limit, without waiting. The notice is lost if the store fails.</summary>
     internal void Notify(LimitNotice notice, AccountId user) => _ = NotifyAsync(notice, user);
 

@@ -59,6 +59,7 @@ internal sealed class SpoolSender(
         var guard = new ShardEpoch(shard, owner.Epoch);
         var until = works ? DateTimeOffset.MaxValue : time.GetUtcNow();
         var rows = await store.ListDueAsync(mailbox, until, options.VisitRowsMax, CancellationToken.None);
+        rows = Features is null ? rows : rows.RemoveAll(Features.Forwards.IsWaiting);
         await preloading;
         if (rows.IsEmpty)
         {
@@ -72,6 +73,7 @@ internal sealed class SpoolSender(
             var prepared = await region.PrepareAsync(mailbox, options.VisitDeadline);
             if (prepared.Readiness == MailboxReadiness.Gone)
             {
+                await ReleaseForwardsAsync(rows, guard);
                 return await ParkAsync(mailbox, rows, guard);
             }
 
@@ -87,6 +89,7 @@ internal sealed class SpoolSender(
                 return await HoldAsync(mailbox, rows, guard);
             }
 
+            await ReleaseForwardsAsync(rows, guard);
             return await CarryAsync(mailbox, rows, options.VisitDeadline - time.GetElapsedTime(since), works, guard);
         }
         catch (AskFailedException failure)
@@ -144,6 +147,9 @@ internal sealed class SpoolSender(
 
         return new(mailbox, VisitEnd.Failed, options.SweepInterval);
     }
+
+    private ValueTask ReleaseForwardsAsync(ImmutableArray<SpoolRow> rows, ShardEpoch guard) =>
+        Features?.Rerouting.ReleaseForwardsAsync(rows, guard, spool) ?? default;
 
     private static string ReasonOf(SpoolRow row, string reason)
     {
@@ -336,7 +342,7 @@ internal sealed class SpoolSender(
         row.WireOctets,
         // Nodes of the previous version recorded the binary trait only in the envelope.
         (row.Traits & ~(SpooledInvitations.Traits | MessageTraits.ArchiveCopy | MessageTraits.SentCopy
-            | MessageTraits.RequiresTls))
+            | MessageTraits.RequiresTls | WaitingForwards.Awaited))
             | (row.Envelope.Body == SmtpBodyKind.BinaryMime ? MessageTraits.Binary : MessageTraits.None));
 
     private async Task<SpoolProtocol.Visited> DeferAsync(

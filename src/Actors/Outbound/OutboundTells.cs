@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -53,6 +54,7 @@ public sealed partial class OutboundTells
     /// <summary>Announces newly committed rows. Rows for local mailboxes and held rows are ignored.</summary>
     internal void Committed(ImmutableArray<SpoolRow> rows)
     {
+        rows = rows.RemoveAll(WaitingForwards.IsMarked);
         if (rows is [{ Remote: { } only, IsParked: false }])
         {
             Notify(only.Queue, rows);

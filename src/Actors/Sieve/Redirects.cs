@@ -21,7 +21,7 @@ namespace MailCluster.Actors.Sieve;
 /// </summary>
 internal sealed class Redirects(
     RecipientRoutes routes, MailboxQuotas quotas, ISpoolStore spool, RedirectLoops loops, EditedBodies edited,
-    ArchiveCopies archive, MailboxOwners owners)
+    ArchiveCopies archive, MailboxOwners owners, WaitingForwards forwards)
 {
     public const string ForwardingOff = "forwarding to outside addresses is turned off";
     public const string Locked = "the host has locked the mailbox";
@@ -183,6 +183,7 @@ internal sealed class Redirects(
         var passesHere = !to.Mailboxes.IsEmpty
             || to.Elsewhere.Any(static target => target.ForwardedBy is not null || target.FollowsMx);
         var body = await edited.GetAsync(plan, action.Header, passesHere);
+        var first = plan.Rows.Count;
         foreach (var mailbox in to.Mailboxes.Where(id => !plan.Rows.Exists(row => IsCopy(row) && row.Mailbox == id)))
         {
             plan.Rows.Add(RowOf(
@@ -212,6 +213,11 @@ internal sealed class Redirects(
                 Traits = own.Traits | traits | (mayStay ? MessageTraits.LoopChecked : MessageTraits.None),
                 Remote = RemoteCopy.For(origin, routed),
             });
+        }
+
+        foreach (var (index, row) in forwards.Defer([.. plan.Rows.Skip(first)], to).Index())
+        {
+            plan.Rows[first + index] = row;
         }
     }
 

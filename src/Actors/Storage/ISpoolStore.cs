@@ -64,6 +64,13 @@ public interface ISpoolStore
 
     ValueTask<SpoolRow?> FindAsync(SpoolId id, CancellationToken cancellationToken);
 
+    /// <summary>Lists the rows of one message, at most 1,000. The default reads the whole spool.</summary>
+    async ValueTask<ImmutableArray<SpoolRow>> ListOfAsync(BodyId message, CancellationToken cancellationToken) =>
+    [
+        .. (await ListAsync(new(), default, int.MaxValue, cancellationToken))
+            .Where(row => row.Body == message).Take(1000),
+    ];
+
     /// <summary>
     /// Returns when the oldest row for a local mailbox was queued, or null if there is none. Given-up rows are ignored.
     /// </summary>

@@ -155,6 +155,71 @@ public sealed class MoveStateTests(TwoClusters clusters)
     }
 
     [Theory]
+    [InlineData("start", false)]
+    [InlineData("away", false)]
+    [InlineData("finish", false)]
+    [InlineData("cancel", true)]
+    [InlineData("start", true)]
+    [Trait("Tier", "full")]
+    public async Task Held_mail_is_forwarded_once_by_the_server_that_delivers_it(string command, bool isOnSqlite)
+    {
+        var (from, to) = isOnSqlite ? (New, Old) : (Old, New);
+        var d = await from.AddTenantAsync(Old.NewName());
+        await from.OkAsync($"user add cy@{d}");
+        await from.OkAsync($"user forward ann@{d} bob@{d} cy@{d} --keep");
+        await new TenantMove(from, to, d).BeginAsync();
+        await to.OkAsync($"move finish cy@{d}");
+        await from.OkAsync($"move away cy@{d}");
+        await to.OkAsync($"move hold ann@{d}");
+        await DeliverAsync(to, $"ann@{d}");
+        await WaitForQueueAsync(to, d, rows => rows.Any(row => row.Attempts > 0));
+
+        await to.OkAsync($"move {command} ann@{d}");
+
+        foreach (var node in new[] { to, from, to })
+        {
+            await WaitForQueueAsync(node, d, rows => rows is []);
+        }
+
+        Assert.Equal("1", await CountAsync(command is "start" or "away" ? from : to, d, "ann"));
+        Assert.Equal(("1", "1"), (await CountAsync(from, d, "bob"), await CountAsync(to, d, "cy")));
+    }
+
+    [Fact]
+    public async Task A_forwarding_target_that_is_also_a_recipient_does_not_wait_and_a_loop_ends()
+    {
+        var d = await Old.AddTenantAsync();
+        await Old.OkAsync($"user add cy@{d}");
+        await Old.OkAsync($"user forward ann@{d} bob@{d} cy@{d} --keep");
+        await Old.OkAsync($"user forward bob@{d} ann@{d} --keep");
+        await Old.OkAsync($"move hold ann@{d} bob@{d}");
+
+        await DeliverAsync(Old, $"ann@{d}", $"cy@{d}");
+
+        await WaitForQueueAsync(Old, d, rows => rows.Length == 2);
+        await Old.OkAsync($"move finish ann@{d} bob@{d}");
+        await WaitForQueueAsync(Old, d, rows => rows is []);
+        Assert.Equal("1 1 1", await CountAsync(Old, d, "ann", "bob", "cy"));
+    }
+
+    [Fact]
+    public async Task Mail_that_a_hold_takes_back_from_the_relay_queue_is_not_forwarded_before_it_returns()
+    {
+        var d = await Old.AddTenantAsync();
+        await Old.OkAsync($"user forward ann@{d} bob@{d} --keep");
+        await Old.OkAsync($"relay set {d} {FreePort.OnLoopback()}");
+        await Old.OkAsync($"move start ann@{d}");
+        await DeliverAsync(Old, $"ann@{d}");
+        await Old.OkAsync($"move hold ann@{d}");
+        await WaitForQueueAsync(Old, d, rows => rows.Any(row => row is { Remote: null, Attempts: > 0 }));
+
+        await Old.OkAsync($"move start ann@{d}");
+
+        await WaitForQueueAsync(Old, d, rows => rows is [{ Remote: not null }]);
+        Assert.Equal("0", await CountAsync(Old, d, "bob"));
+    }
+
+    [Theory]
     [InlineData("ann")]
     [InlineData("vault")]
     [Trait("Tier", "full")]

@@ -43,6 +43,8 @@ public sealed class SenderReports(
     /// <summary>If null, a mailbox is taken to belong to the tenant of the address that it was reached by.</summary>
     internal MailboxOwners? Owners { get; init; }
 
+    internal WaitingForwards? Forwards { get; init; }
+
     internal SystemMail Mail { get; init; } = SystemMail.Plain;
 
     internal string HostName => hostName;
@@ -313,6 +315,9 @@ public sealed class SenderReports(
     /// <inheritdoc cref="MailPlanner.PlanOwn"/>
     internal SpoolPlan MailOf(
         WrittenMessage mail, BodyId body, RecipientVerdict.Local to, DateTimeOffset now, MailOrigin origin,
-        SpoolMarks marks = SpoolMarks.None, string? user = null) =>
-        MailPlanner.PlanOwn(spool, mail, body, to, now, origin, marks, user);
+        SpoolMarks marks = SpoolMarks.None, string? user = null)
+    {
+        var plan = MailPlanner.PlanOwn(spool, mail, body, to, now, origin, marks, user);
+        return plan with { Rows = Forwards?.Defer(plan.Rows, to) ?? plan.Rows };
+    }
 }
