@@ -167,7 +167,11 @@ internal static class AdminFeatures
             () => RestoreJson.Default, RestoreCommand.AddTo),
         new([typeof(ProvisioningOperations), typeof(AliasChanges), typeof(AliasStore)], ProvisioningEndpoints.Map,
             () => ProvisioningJson.Default, null),
-        new([typeof(ImportOperations), typeof(ImportTenants), typeof(ImportQuotas), typeof(ImportSettings)],
+        new(
+            [
+                typeof(ImportOperations), typeof(ImportTenants), typeof(ImportQuotas), typeof(ImportSettings),
+                typeof(LoginOperations), typeof(MovingLoginStore),
+            ],
             ImportEndpoints.Map, () => UserImportJson.Default, null),
         new([typeof(DirectoryOperations)], DirectoryEndpoints.Map, () => DirectoryJson.Default, DirectoryCommand.AddTo),
         new([typeof(UploadOperations), typeof(FolderOperations), typeof(MessageUpload)], UploadEndpoints.Map,

@@ -27,6 +27,9 @@ public sealed record DirectoryImport(
 
     internal Party SuspensionsBy { get; init; } = Party.Unrecorded;
 
+    /// <summary>False if an administrator has chosen the passwords here, so that no import may replace them.</summary>
+    internal bool IsFromOtherServer { get; init; }
+
     /// <summary>Set if the rows come from an export. One tenant then owns all domains.</summary>
     internal ImportedExport? Export { get; init; }
 

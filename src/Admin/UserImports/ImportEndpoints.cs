@@ -5,12 +5,13 @@ using Microsoft.AspNetCore.Mvc;
 
 namespace MailCluster.Admin.UserImports;
 
-/// <summary>The route of <see cref="ImportOperations"/>.</summary>
+/// <summary>The routes of <see cref="ImportOperations"/> and <see cref="LoginOperations"/>.</summary>
 internal static class ImportEndpoints
 {
     private const int RequestOctetsMax = 32 * 1024 * 1024;
 
-    public static void Map(RouteGroupBuilder admin) =>
+    public static void Map(RouteGroupBuilder admin)
+    {
         admin.Tagged("Users").MapPost("/imports",
                 (HttpRequest request, Caller caller, ImportOperations imports, CancellationToken cancel) =>
                     ReadAsync(request, caller, imports, cancel).OkAsync())
@@ -20,6 +21,13 @@ internal static class ImportEndpoints
                 + "{PLAIN} password. Missing domains are created. If the response lists faults, nothing was written.")
             .Accepts<NewImport>("application/json")
             .WithMetadata(new RequestSizeLimitAttribute(RequestOctetsMax));
+        admin.Tagged("Users").MapPost("/imports/logins",
+                (LoginList list, Caller caller, LoginOperations logins, CancellationToken cancel) =>
+                    logins.CompareAsync(caller, list, cancel).OkAsync())
+            .Describe("importLogins", "Compares passwords and locks with another server's, or carries them", 404)
+            .WithDescription("Only moving and held users are updated, and nothing that was set here is undone.")
+            .WithMetadata(new RequestSizeLimitAttribute(RequestOctetsMax));
+    }
 
     private static async Task<Outcome<ImportView>> ReadAsync(
         HttpRequest request, Caller caller, ImportOperations imports, CancellationToken cancellationToken)

@@ -66,6 +66,9 @@ public sealed record NewImport(
     [Description(ExportFields.Moving)]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Moving { get; init; }
+
+    /// <summary>True if an administrator has typed the users in the console.</summary>
+    internal bool IsTyped { get; init; }
 }
 
 public sealed record ImportNote(int Line, string Reason);
@@ -89,4 +92,12 @@ public sealed record ImportView(
     [Description("True if rights may have been withdrawn here since the export, so that they are left out")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool WithholdsRights { get; init; }
+
+    [Description("The users of the request who already existed, and were skipped")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? KeptUsers { get; init; }
+
+    [Description("The changes of \"import users --update-moving\". Only the command sets it")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<ImportNote>? Updates { get; init; }
 }

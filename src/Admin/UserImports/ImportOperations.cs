@@ -78,6 +78,7 @@ internal sealed class ImportOperations(
                 SuspensionsBy = import.Export is null ? caller.Party : Party.Unrecorded,
                 OnAdded = (domain, changes) => added[TenantOf(domain)].AddRange(changes),
                 Export = import.Export is null ? null : new(import.Export, import.WithRights, import.Moving),
+                IsFromOtherServer = !import.IsTyped,
                 KeepsExisting = import.KeepsExisting,
                 IsDryRun = import.DryRun || faults.Count > 0,
             },
@@ -88,14 +89,14 @@ internal sealed class ImportOperations(
             await router.RefreshAsync(users.Select(static user => user.Domain).Distinct(), cancellationToken);
         }
 
-        var withoutPassword = WithoutPassword(result);
         return new ImportView(
             result.Domains, result.Users, result.Aliases, result.Kept, [.. faults.OrderBy(fault => fault.Line)],
             [.. warnings, .. WarningsOf(result), .. await WarningsAsync(caller, users, aliases, cancellationToken)])
         {
             CreatedTenant = isNewTenant && result.Domains > 0 && faults.Count == 0 ? import.Tenant : null,
-            WithoutPassword = import.DryRun || faults.Count > 0 || withoutPassword is [] ? null : withoutPassword,
+            WithoutPassword = import.DryRun || faults.Count > 0 ? null : WithoutPassword(result),
             WithholdsRights = result.WithholdsRights,
+            KeptUsers = result.Kept == 0 || faults.Count > 0 ? null : KeptUsers(import, result),
         };
     }
 
@@ -109,10 +110,18 @@ internal sealed class ImportOperations(
         return import.Tenant is null ? null : TenantOperations.CheckName(import.Tenant);
     }
 
-    private static string[] WithoutPassword(ImportResult result) =>
+    private static string[]? WithoutPassword(ImportResult result)
+    {
+        var users = result.Added.Where(static user => user is { Keys: null, ForeignHash: null, Suspended: false })
+            .Select(static user => $"{user.LocalPart}@{user.Domain}").ToArray();
+        return users is [] ? null : users;
+    }
+
+    private static string[] KeptUsers(NewImport import, ImportResult result) =>
     [
-        .. result.Added.Where(static user => user is { Keys: null, ForeignHash: null, Suspended: false })
-            .Select(static user => $"{user.LocalPart}@{user.Domain}"),
+        .. import.Users.Select(static user => user.Address).ExceptBy(
+            result.Added.Select(static user => DomainName.FoldAddress($"{user.LocalPart}@{user.Domain}")),
+            DomainName.FoldAddress),
     ];
 
     /// <summary>Names what an export does not bring back, and the logins that it does.</summary>

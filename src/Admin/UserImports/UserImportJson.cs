@@ -7,4 +7,6 @@ namespace MailCluster.Admin.UserImports;
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(NewImport))]
 [JsonSerializable(typeof(ImportView))]
+[JsonSerializable(typeof(LoginList))]
+[JsonSerializable(typeof(LoginReport))]
 internal sealed partial class UserImportJson : JsonSerializerContext;

@@ -58,6 +58,12 @@ internal sealed class ImportUsersCommand
         Description = "Skips users and aliases that already exist, instead of refusing the file",
     };
 
+    private readonly Option<bool> _update = new("--update-moving")
+    {
+        Description = "Carries the changed passwords and locks of users who are still moving, unless they were changed "
+            + "here. Adds users and aliases only together with --skip-existing",
+    };
+
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Checks the files but writes nothing" };
 
     private readonly Option<bool> _json = new("--json") { Description = "Prints the result as one JSON object" };
@@ -72,13 +78,14 @@ internal sealed class ImportUsersCommand
             "users", "Imports users with their existing passwords, and aliases; imports nothing if any line is invalid")
         {
             made._path, made._format, made._aliases, made._domain, made._scheme, made._tenant, made._skip,
-            made._dryRun, made._json,
+            made._update, made._dryRun, made._json,
         };
         made._access.AddTo(command);
         made._target.AddTo(command);
         command.SetExamples(
             "import users customers.csv --tenant 'Example Ltd' --dry-run",
             "import users staff.csv --access invitation --access-file links.csv",
+            "import users /etc/dovecot/users --domain example.test --update-moving",
             "import users /etc/dovecot/users --domain example.test --aliases /etc/postfix/virtual");
         command.SetAction(made.RunAsync);
         return command;
@@ -142,14 +149,17 @@ internal sealed class ImportUsersCommand
         var isDryRun = arguments.GetValue(_dryRun);
         var import = new NewImport(
             users, list.Aliases, arguments.GetValue(_tenant), arguments.GetValue(_skip), isDryRun);
-        var result = await client.PostAsync(
-            "imports", import, UserImportJson.Default.NewImport, UserImportJson.Default.ImportView, cancellationToken);
+        var result = await ImportAsync(client, list, import, arguments.GetValue(_update), cancellationToken);
         if (result.CreatedTenant is { } created)
         {
             await NewTenantWarning.WriteAsync(_terminal, client, created, isDryRun, cancellationToken);
         }
 
-        ImportNote[] warnings = [.. list.Warnings.Concat(result.Warnings).OrderBy(warning => warning.Line)];
+        var added = list.Users.ExceptBy(result.KeptUsers ?? [], static user => user.Address).ToList();
+        var lines = added.Select(static user => user.Line).ToHashSet();
+        var ofFile = list.Warnings.Where(warning => lines.Contains(warning.Line)
+            || !warning.Reason.EndsWith(ExportedPassword.NoPassword, StringComparison.Ordinal));
+        ImportNote[] warnings = [.. ofFile.Concat(result.Warnings).OrderBy(warning => warning.Line)];
         if (arguments.GetValue(_json))
         {
             var shown = result with
@@ -162,7 +172,7 @@ internal sealed class ImportUsersCommand
         else
         {
             Array.ForEach(warnings, warning => _terminal.Error.WriteLine($"Warning: {files.Describe(warning)}"));
-            Show(result, list, isDryRun, grantsAccess);
+            Show(result, list, added, isDryRun, grantsAccess);
         }
 
         Refuse(files, result.Faults);
@@ -170,6 +180,31 @@ internal sealed class ImportUsersCommand
         {
             await _access.WriteAsync(arguments, _terminal, client, result.WithoutPassword ?? [], cancellationToken);
         }
+    }
+
+    /// <summary>An update alone adds nothing, because a missing user or alias may have been removed here.</summary>
+    private static async Task<ImportView> ImportAsync(
+        AdminClient client, UserList list, NewImport import, bool updates, CancellationToken cancel)
+    {
+        var result = new ImportView(0, 0, 0, 0, [], []) { KeptUsers = [.. import.Users.Select(row => row.Address)] };
+        if (!updates || import.KeepsExisting)
+        {
+            result = await client.PostAsync(
+                "imports", import, UserImportJson.Default.NewImport, UserImportJson.Default.ImportView, cancel);
+        }
+
+        var kept = (result.KeptUsers ?? []).ToHashSet();
+        if (result.Faults.Count > 0 || (kept.Count == 0 && !(updates && result.Kept > 0)))
+        {
+            return result;
+        }
+
+        var logins = await new LoginComparison(client, list, new([], import.Tenant, updates, import.DryRun))
+            .RunAsync(import.Users.Where(row => kept.Contains(row.Address)), cancel);
+        return result with
+        {
+            Warnings = [.. result.Warnings, .. logins.Differences], Updates = updates ? logins.Changes : null,
+        };
     }
 
     internal static void ReadInto(UserList list, SourceFiles files, string? format)
@@ -257,7 +292,7 @@ internal sealed class ImportUsersCommand
             $"{string.Join(Environment.NewLine, lines)}{rest}{Environment.NewLine}{result}");
     }
 
-    private void Show(ImportView result, UserList list, bool isDryRun, bool grantsAccess)
+    private void Show(ImportView result, UserList list, List<ImportedUserRow> added, bool isDryRun, bool grantsAccess)
     {
         if (list.Unused.Count > 0)
         {
@@ -270,16 +305,17 @@ internal sealed class ImportUsersCommand
             return;
         }
 
-        var without = list.Users.Count(user => user.Password is null);
+        var without = added.Count(user => user.Password is null);
         if (without > 0 && !grantsAccess)
         {
             _terminal.Line($"{Number(without)} users have no password in the file: set one with \"user passwd\".");
         }
 
-        if (list.Users.Count(user => user.Suspended) is > 0 and var suspended)
+        if (added.Count(user => user.Suspended) is > 0 and var suspended)
         {
+            var are = isDryRun ? "would be" : "are";
             _terminal.Line(
-                $"{Number(suspended)} users are disabled in the file and are imported as suspended: "
+                $"{Number(suspended)} users are disabled in the file and {are} imported as suspended: "
                 + "they cannot log in, and mail for them is refused.");
         }
 
@@ -287,6 +323,14 @@ internal sealed class ImportUsersCommand
             $"{Number(result.Users)} users, {Number(result.Aliases)} aliases and {Number(result.Domains)} new domains "
             + (isDryRun ? "would be imported; nothing was written." : "were imported.")
             + (result.Kept > 0 ? $" {Number(result.Kept)} were there already." : ""));
+        if (result.Updates is { } updates)
+        {
+            _terminal.Line($"{Number(updates.Count)} changes of logins {(isDryRun ? "would be" : "were")} carried.");
+            foreach (var update in updates)
+            {
+                _terminal.Line($"  {SourceFiles.Visible(update.Reason)}");
+            }
+        }
     }
 
     private static string Number(int number) => number.ToString("N0", CultureInfo.InvariantCulture);

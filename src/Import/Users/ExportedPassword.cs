@@ -11,6 +11,9 @@ internal static partial class ExportedPassword
 {
     public const string Plain = "PLAIN";
 
+    /// <summary>The end of a warning that is true only for a user who is added.</summary>
+    public const string NoPassword = "so the user gets no password";
+
     /// <summary>Returns the value as "{SCHEME}…" or "$…", or null if it is empty or unusable.</summary>
     /// <param name="scheme">The default scheme of the file format, or null if the value must name its own.</param>
     public static string? Read(string value, string? scheme, int line, string user, UserList list)
@@ -24,7 +27,12 @@ internal static partial class ExportedPassword
         if (IsClear(trimmed) ? Mask().IsMatch(trimmed) : Locked().IsMatch(trimmed) || Placeholder().IsMatch(trimmed))
         {
             var kind = Locked().IsMatch(trimmed) ? "a locked hash" : "a placeholder";
-            list.Warn(line, $"the password of {user} is {kind}, so the user gets no password");
+            list.Warn(line, $"the password of {user} is {kind}, {NoPassword}");
+            if (Locked().IsMatch(trimmed) || LockSign().IsMatch(trimmed))
+            {
+                list.LockedPasswords.Add(line);
+            }
+
             return null;
         }
 
@@ -83,6 +91,10 @@ internal static partial class ExportedPassword
         + @"|encrypted|unchanged|disabled|locked|true|false|#N/A|#[a-z/0]+[!?]|System\.[a-z.]+(?:\[\])?)$",
         RegexOptions.IgnoreCase | RegexOptions.NonBacktracking)]
     private static partial Regex Placeholder();
+
+    /// <summary>Matches the placeholders that mean a lock, and not that the export hides the password.</summary>
+    [GeneratedRegex(@"^(?:!+\*?|\*|\*LK\*|\*?(?:locked|disabled|blocked|suspended)\*?)$", RegexOptions.IgnoreCase)]
+    private static partial Regex LockSign();
 
     [GeneratedRegex(@"^\{\w+\}[*•●]+$")]
     private static partial Regex Mask();

@@ -20,8 +20,11 @@ internal sealed record SourceFiles(string Users, string? Aliases)
             or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator
             ? $"<U+{(int)each:X4}>" : each.ToString())) + (text.Length > ShownLengthMax ? "…" : "");
 
-    public string Describe(ImportNote note) =>
-        $"{Visible(note.Line > AliasOffset ? Aliases! : Users)}, line {note.Line % AliasOffset}: {Visible(note.Reason)}";
+    public string Describe(ImportNote note)
+    {
+        var line = note.Line == 0 ? "" : $", line {note.Line % AliasOffset}";
+        return $"{Visible(note.Line > AliasOffset ? Aliases! : Users)}{line}: {Visible(note.Reason)}";
+    }
 
     /// <summary>Returns the note with its real line number. A note about the alias file names that file.</summary>
     public ImportNote WithoutOffset(ImportNote note) =>

@@ -24,6 +24,9 @@ internal sealed class UserList(string? defaultDomain)
     /// <summary>Notes about data that was left out or changed. They do not stop the import.</summary>
     public List<ImportNote> Warnings { get; } = [];
 
+    /// <summary>The lines whose password the old server has locked.</summary>
+    public HashSet<int> LockedPasswords { get; } = [];
+
     /// <summary>The columns of the file that were ignored.</summary>
     public List<string> Unused { get; } = [];
 

@@ -23,6 +23,7 @@ internal static class AccessFeatures
                         with { IsRight = true, WithoutUsage = SavedAppPasswords.WithoutUse },
                     Number("credential_version", 0, 1 << 30).Secret().Or(1) with { IsCounter = true },
                     .. NotCopied("replaced_hash", "without it, a repeated request sets the same password once more"),
+                    .. NotCopied("imported_login", "it describes an import into this server"),
                 ]) with { IsIndivisible = true })
         {
             Conversion = Conversions.Passwords,

@@ -10,7 +10,8 @@ namespace MailCluster.Storage.Stores;
 internal readonly record struct NewAccount(
     string LocalPart, ScramKeys? Keys = null, string? ForeignHash = null, Party SuspendedBy = Party.None,
     long? StorageOctets = null, string? DirectoryKey = null, string? DisplayName = null,
-    bool MustChangePassword = false, long? OwnStorageOctets = null, string? Plan = null);
+    bool MustChangePassword = false, long? OwnStorageOctets = null, string? Plan = null,
+    ImportedLogin Imported = ImportedLogin.None);
 
 /// <summary>
 /// Adds domains, accounts and aliases inside a directory transaction. The caller must have checked that the names are
@@ -82,6 +83,7 @@ internal static class DirectoryInserts
                     Column("must_change_password", batch, static account => account.MustChangePassword ? 1 : 0),
                     Column("own_storage_octets", batch, static account => account.OwnStorageOctets),
                     Column("plan", batch, static account => account.Plan),
+                    Column("imported_login", batch, static account => (int)account.Imported),
                     Column("suspended_by_host", batch, static one => SuspensionStore.Stored(one.SuspendedBy).Host),
                     Column("suspended_by", batch, static one => SuspensionStore.Stored(one.SuspendedBy).Others),
                     Column(

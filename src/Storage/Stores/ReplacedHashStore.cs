@@ -33,6 +33,6 @@ internal sealed class ReplacedHashStore(ISqlEngine engine)
                 row => CredentialColumn.ReplacedHash.Open(session.Secrets.Key, row.Text(0)) ?? "", user.Id.Value),
             cancellationToken).ConfigureAwait(false);
 
-    private static string DigestOf(string hash, ScramKeys keys) =>
+    public static string DigestOf(string hash, ScramKeys keys) =>
         Convert.ToBase64String(HMACSHA256.HashData(keys.StoredKey.ToArray(), Encoding.UTF8.GetBytes(hash)));
 }

@@ -232,6 +232,9 @@ internal static class UserImport
             _ = await SuspensionStore.ChangeAsync(
                 session, old => Suspensions.Set(old, import.SuspensionsBy, user.Suspended),
                 "domain = $1 AND folded = $2", record.Id.Value, ImportPlan.Postmaster).ConfigureAwait(false);
+            _ = await session.RunAsync(
+                "UPDATE account SET imported_login = $3 WHERE domain = $1 AND folded = $2", record.Id.Value,
+                ImportPlan.Postmaster, (int)RecordOf(user)).ConfigureAwait(false);
         }
 
         await session.InsertAccountsAsync(
@@ -240,7 +243,8 @@ internal static class UserImport
                 user => new NewAccount(
                     user.LocalPart, user.Keys, user.ForeignHash, user.Suspended ? import.SuspensionsBy : Party.None,
                     QuotaOf(user, Party.Host), OwnStorageOctets: QuotaOf(user, Party.Tenant),
-                    DisplayName: user.DisplayName, MustChangePassword: user.MustChangePassword, Plan: user.Plan)),
+                    DisplayName: user.DisplayName, MustChangePassword: user.MustChangePassword, Plan: user.Plan,
+                    Imported: RecordOf(user))),
             now).ConfigureAwait(false);
         await session.InsertAliasesAsync(
             record.Id, domain.NewAliases.Select(static alias => (alias.LocalPart, alias.Targets)))
@@ -253,6 +257,12 @@ internal static class UserImport
             .. domain.NewAliases.Select(alias => new AuditChange("alias", null, $"{alias.LocalPart}@{record.Name}")),
         ]);
         return record;
+
+        ImportedLogin RecordOf(ImportedUser user)
+        {
+            var suspendedBy = user.Suspended ? import.SuspensionsBy : Party.None;
+            return import.IsFromOtherServer ? ImportedLogins.OfNewUser(suspendedBy) : ImportedLogin.Recorded;
+        }
 
         long? QuotaOf(ImportedUser user, Party party) => party == import.QuotasBy ? user.StorageOctets : null;
     }

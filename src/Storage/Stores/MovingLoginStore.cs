@@ -1,0 +1,134 @@
+using MailCluster.Actors.Accounts.Foreign;
+using MailCluster.Actors.Storage;
+using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Secrets;
+
+namespace MailCluster.Storage.Stores;
+
+/// <summary>A user's login as it is stored, for the comparison with the old server's list.</summary>
+/// <param name="IsManaged">A directory, a conversion or a containment decides on the password.</param>
+internal sealed record StoredLogin(
+    AccountId Id, string Folded, MoveState Move, Party Holders, ImportedLogin Record, ScramKeys? Keys, string? Hash,
+    string? ReplacedHash, bool HasAppPasswords, bool IsManaged)
+{
+    public bool IsMoving => MailboxRules.Allows(MailboxAction.Overwrite, Move);
+
+    /// <summary>Also recognizes the hash that a login here has replaced with SCRAM credentials.</summary>
+    public bool HasPassword(ScramKeys? keys, string? hash)
+    {
+        var text = keys is null ? hash : ScramKeysText.Write(keys);
+        if (Keys is null || text is null)
+        {
+            return Keys is null && Hash == text;
+        }
+
+        return text == ScramKeysText.Write(Keys) || ReplacedHashStore.DigestOf(text, Keys) == ReplacedHash;
+    }
+}
+
+/// <param name="Password">The row whose password the user gets, or null to keep the password.</param>
+internal sealed record LoginChange(StoredLogin Login, ImportedLogin Record, Party Holders, ImportedUser? Password);
+
+/// <summary>Reads the logins of a domain's users, and changes them in the same transaction.</summary>
+internal sealed class MovingLoginStore(ISqlEngine engine)
+{
+    private const string List = $"""
+        SELECT id, folded, (SELECT m.state FROM user_move m WHERE m.mailbox = account.id), {SuspensionStore.Columns},
+            salt, iterations, stored_key, server_key, foreign_hash, replaced_hash, imported_login, credential_version,
+            length(app_passwords), is_shared + contained
+        FROM account WHERE domain = $1 AND folded = ANY ($2) AND tenant + 0 = $3
+        """;
+
+    // App passwords share the salt.
+    private const string SetPassword = """
+        UPDATE account SET salt = CASE WHEN app_passwords IS NULL THEN $1 ELSE salt END,
+            iterations = CASE WHEN app_passwords IS NULL THEN $2 ELSE iterations END,
+            stored_key = $3, server_key = $4, foreign_hash = $5, credential_version = credential_version + 1
+        WHERE id = $6
+        """;
+
+    private static readonly string s_listMoving = $"""
+        SELECT a.folded FROM account a JOIN user_move m ON m.mailbox = a.id
+        WHERE a.domain = $1 AND m.state IN ({MailboxRuleSql.States(MailboxAction.Overwrite, true)})
+            AND NOT a.suspended AND (a.imported_login & {(int)ImportedLogin.Password}) <> 0
+        ORDER BY a.folded LIMIT $2
+        """;
+
+    /// <summary>Lists the active users who are moving here with an imported password.</summary>
+    public async Task<IReadOnlyList<string>> ListMovingAsync(DomainId domain, int limit, CancellationToken cancel) =>
+        await engine.ReadAsync(
+            session => session.ListAsync(s_listMoving, static row => row.Text(0), domain.Value, limit), cancel)
+            .ConfigureAwait(false);
+
+    public ValueTask<List<StoredLogin>> ListAsync(DomainRecord domain, string[] names, CancellationToken cancel) =>
+        engine.ReadAsync(session => ListAsync(session, domain, names), cancel);
+
+    /// <returns>The logins before the change.</returns>
+    public Task<List<StoredLogin>> ChangeAsync(
+        DomainRecord domain, string[] names, Func<StoredLogin, LoginChange> decide, CancellationToken cancel) =>
+        engine.ChangeAsync(
+            DirectoryScope.Of(domain),
+            async session =>
+            {
+                var logins = await ListAsync(session, domain, names).ConfigureAwait(false);
+                await WriteAsync(session, [.. logins.Where(static login => login.IsMoving).Select(decide)])
+                    .ConfigureAwait(false);
+                return logins;
+            },
+            _ => new ChangeNotice(domain.Name), cancel);
+
+    private static async ValueTask WriteAsync(ISqlSession session, List<LoginChange> changes)
+    {
+        var writer = await CredentialWriter.OpenAsync(session).ConfigureAwait(false);
+        _ = await session.RunEachAsync(
+            SetPassword,
+            from change in changes
+            where change.Password is not null
+            let hash = writer.ImportedHash(change.Password!.ForeignHash)
+            select (object?[])[.. writer.Values(change.Password!.Keys), hash, change.Login.Id.Value])
+            .ConfigureAwait(false);
+        foreach (var same in changes.Where(static each => each.Holders != each.Login.Holders)
+            .GroupBy(static each => each.Holders, static each => each.Login.Id.Value))
+        {
+            _ = await SuspensionStore.ChangeAsync(session, _ => same.Key, "id = ANY ($1)", same.ToArray())
+                .ConfigureAwait(false);
+        }
+
+        // This comes last, because the triggers take the statements above for changes that were made here.
+        foreach (var same in changes.Where(static each => each.Password is not null || each.Record != each.Login.Record)
+            .GroupBy(static each => each.Record, static each => each.Login.Id.Value))
+        {
+            _ = await session.RunAsync(
+                "UPDATE account SET imported_login = $2 WHERE id = ANY ($1)", same.ToArray(), (int)same.Key)
+                .ConfigureAwait(false);
+        }
+    }
+
+    private static async ValueTask<List<StoredLogin>> ListAsync(
+        ISqlSession session, DomainRecord domain, string[] names) =>
+    [
+        .. await session.ListAsync(List, row => Read(row, session.Secrets), domain.Id.Value, names, domain.Tenant.Value)
+            .ConfigureAwait(false),
+    ];
+
+    private static StoredLogin Read(ISqlRow row, SecretProtector secrets)
+    {
+        var holders = SuspensionStore.Read(row, 3);
+        var record = (ImportedLogin)row.Number(12);
+        if (record == ImportedLogin.None && row.Number(13) == 1)
+        {
+            // Nothing has changed since the user was added. Only SCRAM credentials may have been chosen here.
+            var isImported = row.IsNull(8) || !row.IsNull(11);
+            record = isImported ? ImportedLogins.OfNewUser(holders) : ImportedLogin.Recorded;
+        }
+
+        return new(
+            new(row.Number(0)), row.Text(1), (MoveState)(row.NumberOrNull(2) ?? 0), holders, record,
+            new CredentialReader(row, secrets).Keys(6), Open(CredentialColumn.ImportedHash, 10),
+            Open(CredentialColumn.ReplacedHash, 11), !row.IsNull(14), !row.IsNull(3) || row.Number(15) != 0);
+
+        string? Open(CredentialColumn kind, int column) =>
+            row.IsNull(column) ? null : kind.Open(secrets.Key, row.Text(column));
+    }
+}
