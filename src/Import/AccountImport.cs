@@ -59,6 +59,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
         }
 
         var after = report.DryRun ? here.Folders : (await _node.ListFoldersAsync(cancellationToken)).Folders;
+        await new CorrectionPass(_node, report, history, here, cancellationToken).RunAsync(listed);
         if (!report.DryRun)
         {
             await RestoreUidsAsync(listed, history, after, isChanged, cancellationToken);

@@ -34,8 +34,8 @@ internal sealed class FolderDetails
         }
     }
 
-    public SourceFolder ApplyTo(SourceFolder folder) =>
-        _name is null ? folder : new(FolderName.Normalize(_name), _specialUse, _isSubscribed, folder.Messages);
+    public SourceFolder ApplyTo(SourceFolder folder) => _name is null ? folder
+        : new(FolderName.Normalize(_name), _specialUse, _isSubscribed, folder.Messages) { IsUseDeclared = true };
 
     /// <param name="unique">The message's file name without flags.</param>
     public string[] KeywordsOf(string unique) => _keywords.GetValueOrDefault(unique, []);

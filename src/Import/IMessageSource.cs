@@ -71,6 +71,14 @@ internal interface IMessageSource
     Task<IReadOnlyList<SourceMessage>> WithUniqueIdsAsync(
         IReadOnlyList<SourceMessage> messages, CancellationToken cancellationToken) => Task.FromResult(messages);
 
+    /// <summary>Returns POP3 unique-ids by key. It may leave out those that the messages have here already.</summary>
+    /// <exception cref="SourceFault">The server no longer answers.</exception>
+    /// <exception cref="FolderFault">The same conditions as for <see cref="OpenAsync"/>.</exception>
+    Task<Dictionary<string, string>> FindUniqueIdsAsync(
+        IReadOnlyList<(SourceMessage Message, string IdHere)> messages, CancellationToken cancellationToken) =>
+        Task.FromResult(messages.Where(static each => each.Message.Origin.UniqueId is not null)
+            .ToDictionary(static each => each.Message.Key, static each => each.Message.Origin.UniqueId!));
+
     /// <summary>Returns the folder's access control list, or null if the source does not have such lists.</summary>
     /// <exception cref="SourceFault">The server no longer answers.</exception>
     /// <exception cref="FolderFault">The list cannot be read.</exception>

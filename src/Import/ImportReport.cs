@@ -55,6 +55,9 @@ internal sealed record ImportReport(string Mailbox, string Source, bool DryRun)
     /// <summary>Messages that got the flags that they now have at the source.</summary>
     public long Flagged { get; set; }
 
+    /// <summary>Messages that got the arrival date or the POP3 unique-id that they have at the source.</summary>
+    public long Corrected { get; set; }
+
     /// <summary>Messages that followed a move at the source.</summary>
     public long Moved { get; set; }
 

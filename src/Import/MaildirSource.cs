@@ -181,7 +181,7 @@ internal sealed class MaildirSource : IMessageSource
                 Path.Combine(_name, entry.Subdirectory, entry.File),
                 KeyOf(name),
                 new MessageOrigin(
-                    file.Exists ? file.LastWriteTimeUtc : DateTimeOffset.FromUnixTimeSeconds(entry.Name.Seconds),
+                    file.Exists ? TimeOf(file) : DateTimeOffset.FromUnixTimeSeconds(entry.Name.Seconds),
                     entry.Name.Flags,
                     isValid ? uniqueId : null),
                 file.Exists ? file.Length : 0,
@@ -192,6 +192,9 @@ internal sealed class MaildirSource : IMessageSource
                 EarlierKeys = _name.Length > 0 ? []
                     : [.. MaildirName.EarlierNames(entry.File).Where(earlier => earlier != name).Select(KeyOf)],
                 LacksUniqueId = _format is not null && !isValid,
+                AssumesUniqueId = _format is { IsAssumed: true } && entry.Dovecot?.UniqueId is null,
+                LacksDate = !file.Exists,
+                NamedTime = entry.Name.Seconds,
                 Uid = entry.Dovecot?.Uid ?? 0,
                 Keywords = [.. keywords, .. Details.KeywordsOf(entry.Name.Unique)],
                 LosesFlags = !isComplete,
@@ -211,6 +214,10 @@ internal sealed class MaildirSource : IMessageSource
         return Array.TrueForAll(uids, static uid => uid is > 0 and <= ForeignUid.Most)
             && uids.Zip(uids.Skip(1)).All(static pair => pair.First < pair.Second);
     }
+
+    /// <summary>Mail servers show the time of the file to which a link leads.</summary>
+    private static DateTime TimeOf(FileInfo file) => file.Attributes.HasFlag(FileAttributes.ReparsePoint)
+        ? File.GetLastWriteTimeUtc(MaildirPaths.Resolve(file.FullName)) : file.LastWriteTimeUtc;
 
     private OpenedMessage Open(string file) =>
         new FileInfo(file).LinkTarget is not null && _paths.WhyForeign(file) is { } reason

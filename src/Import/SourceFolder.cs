@@ -26,6 +26,9 @@ internal sealed record SourceFolder(string Name, string? SpecialUse, bool IsSubs
     }.SelectMany(static usual => usual.Names, static (usual, name) => (Name: name, usual.Use))
         .ToDictionary(static usual => usual.Name, static usual => usual.Use, StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>False if the special use is guessed from the name.</summary>
+    public bool IsUseDeclared { get; init; }
+
     public bool IsInbox => Name == FolderName.Inbox;
 
     /// <summary>Guesses a folder's special use from its name. Returns null for an ordinary folder.</summary>
@@ -48,7 +51,8 @@ internal sealed record SourceFolder(string Name, string? SpecialUse, bool IsSubs
         return
         [
             .. claims.Select(claim => (claim.IsDeclared, claim.HasMessages) == best[claim.Folder.SpecialUse ?? ""]
-                ? claim.Folder : claim.Folder with { SpecialUse = null }),
+                ? claim.Folder with { IsUseDeclared = claim.IsDeclared || claim.Folder.IsUseDeclared }
+                : claim.Folder with { SpecialUse = null }),
         ];
     }
 

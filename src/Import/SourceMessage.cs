@@ -17,6 +17,15 @@ internal sealed record SourceMessage(
     /// <summary>True if the old POP3 unique-ids were requested, but this message has none or an invalid one.</summary>
     public bool LacksUniqueId { get; init; }
 
+    /// <summary>True if the unique-id rests on Dovecot's default format, which nobody has confirmed.</summary>
+    public bool AssumesUniqueId { get; init; }
+
+    /// <summary>True if the source has no arrival date, so that <see cref="Origin"/> has a substitute.</summary>
+    public bool LacksDate { get; init; }
+
+    /// <summary>The time of delivery in the name of a Maildir file, in Unix seconds, or 0.</summary>
+    public long NamedTime { get; init; }
+
     /// <summary>The IMAP UID in the old folder, or 0 if there is none to keep.</summary>
     public uint Uid { get; init; }
 

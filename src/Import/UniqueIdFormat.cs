@@ -28,10 +28,15 @@ internal sealed class UniqueIdFormat
         Guid,
     }
 
+    /// <summary>True for the default format, unless the operator has named it.</summary>
+    public bool IsAssumed { get; set; }
+
+    public static bool HasDefaultForm(string uniqueId) => uniqueId.Length == 16 && uniqueId.All(char.IsAsciiHexDigit);
+
     /// <summary>Returns null and an error message if the format uses anything unsupported.</summary>
     public static UniqueIdFormat? Parse(string text, out string fault)
     {
-        var format = new UniqueIdFormat();
+        var format = new UniqueIdFormat { IsAssumed = text == Default };
         fault = "";
         for (var at = 0; at < text.Length;)
         {

@@ -79,6 +79,46 @@ public sealed class ImportPassTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    public void A_last_pass_corrects_the_POP3_ids_that_the_first_did_not_read()
+    {
+        int pop3s = FreePort.OnLoopback().Port;
+        using Dovecot dovecot = new(_workplace, hasImap: true, settings: $$"""
+            service pop3-login {
+              inet_listener pop3s {
+                port = {{pop3s}}
+              }
+            }
+            """);
+        NodeSettings settings = new(_workplace);
+        settings.Root["Imap"] = JsonNode.Parse("""
+            { "Bindings": [ { "Name": "imaps", "Endpoint": "127.0.0.1:0", "Tls": "Implicit" } ] }
+            """);
+        using Node node = Node.Start(settings);
+        using ImapClient old = Connect(dovecot.Imap, Dovecot.Password);
+        using MimeMessage twin = new() { Subject = "twin", Body = new TextPart { Text = "text" } };
+        foreach (int zone in (int[])[-8, 0, 13])
+        {
+            DateTimeOffset date = new(2017, 7, 18, 12, 33, 30, TimeSpan.FromHours(zone));
+            old.Inbox!.Append(new AppendRequest(twin, MessageFlags.None, date), TestContext.Current.CancellationToken);
+        }
+
+        string[] source =
+        [
+            User, "--imap", dovecot.Imap.ToString(), "--insecure", "--cache", _workplace.File("cache"),
+            "--password-file", _workplace.Write("password", Dovecot.Password),
+        ];
+        string[] withIds = [.. source, "--pop3-from", $"127.0.0.1:{pop3s}"];
+        node.Admin("move", "hold", User);
+        node.Admin(["move", "run", .. source]);
+
+        ToolResult verified = AdminCommand.Try(node, ["move", "verify", .. withIds]);
+        Assert.Equal(3, verified.Output.Split("different: unique-id").Length - 1);
+        node.Admin(["move", "run", .. withIds, "--finish"]);
+
+        AssertSame(dovecot, ImapMailbox.Read(dovecot.Imap, User, Dovecot.Password), node);
+    }
+
+    [Fact]
     public void Passes_that_alternate_between_Maildir_and_IMAP_copy_each_message_once_with_namespaces_and_metadata()
     {
         int seed = TestSeed.Get();

@@ -61,7 +61,7 @@ public sealed partial class StagedMoveTests(ITestOutputHelper output) : IDisposa
         Getmail(dovecot.Pop3, 1);
         Getmail(dovecot.Pop3, 2);
         string[] cached = Cached();
-
+        Assert.Contains("0 changes of logins", manual.Run(node, "import users"), StringComparison.Ordinal);
         manual.Run(node, "move hold");
         Redirect(Ann, Login(2));
         output.WriteLine(manual.Run(node, "move run"));
@@ -72,6 +72,7 @@ public sealed partial class StagedMoveTests(ITestOutputHelper output) : IDisposa
         mbsync.Run();
         Getmail(dovecot.Pop3, 2);
 
+        Assert.Contains("0 changes of logins", manual.Run(node, "import users"), StringComparison.Ordinal);
         manual.Run(node, "move hold");
         Redirect("example.test", "");
         output.WriteLine(manual.Run(node, "move run"));

@@ -120,6 +120,7 @@ internal sealed class FolderChanges(MailboxState state, FolderBook folders, long
         MailboxChange.EndImport end => Imports.End(end, now),
         MailboxChange.AdoptUids adopt => Imports.Adopt(adopt, now),
         MailboxChange.Renumber renumber => Imports.Renumber(renumber, now),
+        MailboxChange.Correct correct => Imports.Correct(correct),
         MailboxChange.CreateFolders create => Create(create, now),
         MailboxChange.RenameFolders rename => ChangingNames(Of([.. rename.Folders.Select(
             each => new StoreOperation.RenameFolder(state.Mailbox, each.Folder, each.Name))])),

@@ -154,6 +154,22 @@ internal sealed class ImportChanges(MailboxState state, FolderBook folders, Fold
             [new StoreOperation.RenumberMessages(state.Mailbox, renumber.Folder, messages.ToImmutable(), 0, modSeq)]);
     }
 
+    public FolderDecision Correct(MailboxChange.Correct correct)
+    {
+        if (folders.Find(correct.Folder) is null)
+        {
+            return FolderChanges.Conflict;
+        }
+
+        var messages = correct.Messages.Select(each =>
+            ForeignUniqueId.AsNumber(each.UniqueId) is { } alike && IsTaken(alike)
+                ? each with { UniqueId = null } : each);
+        var modSeq = changes.NextModSeq;
+        return Reloading(
+            state.LastNumber, modSeq,
+            [new StoreOperation.CorrectMessages(state.Mailbox, correct.Folder, [.. messages], modSeq)]);
+    }
+
     /// <summary>Only the store knows whether a client has opened the folder, and which messages it has.</summary>
     private static FolderDecision Reloading(
         MessageNumber last, ModSeq modSeq, ImmutableArray<StoreOperation> operations) =>

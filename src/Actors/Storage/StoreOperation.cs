@@ -118,6 +118,19 @@ public abstract record StoreOperation
     }
 
     /// <summary>
+    /// Sets arrival dates and POP3 unique-ids, and skips messages that are gone. Cached views must be read again, as
+    /// after <see cref="RenumberMessages"/>.
+    /// </summary>
+    internal sealed record CorrectMessages(
+        MailboxId Mailbox, FolderId Folder, ImmutableArray<MessageCorrection> Messages, ModSeq ModSeq)
+        : StoreOperation, IFolderWrite
+    {
+        public override long Weight => 256 + (128L * Messages.Length);
+
+        public long Oldest => Messages.Min(static each => each.InternalDate);
+    }
+
+    /// <summary>
     /// Removes exactly these messages and leaves tombstones with <paramref name="ModSeq"/>. The write batch is refused
     /// if the number of removed rows differs from the number of messages listed, so that no other message can be lost
     /// (invariant I5).

@@ -5,7 +5,7 @@ using System.Text.Json.Serialization;
 namespace MailCluster.Admin.Inventories;
 
 internal sealed record InventoryFolderView(
-    int Number, string Name, string? SpecialUse, uint UidValidity, bool IsSubscribed);
+    int Number, string Name, string? SpecialUse, uint UidValidity, bool IsSubscribed, uint UidNext = 0);
 
 internal sealed record InventoryScript(string Name, string Digest, bool IsActive);
 
@@ -24,7 +24,9 @@ internal sealed record InventoryMessageView(
     uint Uid,
     [property: Description("Stays the same as long as the content does")] string Version,
     [property: Description("System flags and keywords, as IMAP writes them")] IReadOnlyList<string> Flags,
-    [property: Description("The flags were changed after the message was stored")] bool IsChanged);
+    [property: Description("The flags were changed after the message was stored")] bool IsChanged,
+    [property: Description("The arrival date in Unix seconds")] long? Date = null,
+    [property: Description("The POP3 unique-id of a message in INBOX")] string? UniqueId = null);
 
 internal sealed record InventoryPage(
     IReadOnlyList<InventoryMessageView> Items,

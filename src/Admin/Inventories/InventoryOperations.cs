@@ -1,6 +1,7 @@
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
+using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Stores;
@@ -47,7 +48,8 @@ internal sealed class InventoryOperations(
             return new InventoryView(
                 !(await moves.FilterActiveAsync([user.Id.Value], cancel)).IsEmpty,
                 [.. all.Folders.Select(row => new InventoryFolderView(
-                    row.Id.Value, row.Name, row.SpecialUse, row.UidValidity.Value, subscribed.Contains(row.Name)))],
+                    row.Id.Value, row.Name, row.SpecialUse, row.UidValidity.Value, subscribed.Contains(row.Name),
+                    row.UidNext.Value))],
                 found,
                 [.. (await inventories.ListMetadataAsync(user.Id.Mailbox, cancel)).Select(static entry =>
                     new InventoryMetadata(entry.Folder, entry.Name, MessageDigester.OfValue(entry.Value)))]);
@@ -101,7 +103,8 @@ internal sealed class InventoryOperations(
             .. SystemFlags.Where(flag => (row.Message.Flags & flag) != 0).Select(static flag => $"\\{flag}"),
             .. row.Keywords,
         ],
-        row.IsChanged);
+        row.IsChanged, DateTimeOffset.FromUnixTimeMilliseconds(row.Message.InternalDate).ToUnixTimeSeconds(),
+        row.Folder == FolderId.Inbox.Value ? row.ForeignUniqueId ?? Invariant($"{row.Message.Number.Value}") : null);
 
     /// <summary>Reads ahead in one round trip. Messages that are left out of the result are read one by one.</summary>
     private async Task<Dictionary<long, ReadOnlyMemory<byte>>> ReadBeginningsAsync(

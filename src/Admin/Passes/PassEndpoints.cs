@@ -47,6 +47,12 @@ internal static class PassEndpoints
                 $"Each list has at most {PassOperations.ChangesMax} entries. A message whose MODSEQ differs from the "
                 + "given one is left alone. Deletions are refused once the user's move is finished.")
             .WithMetadata(new RequestSizeLimitAttribute(RequestOctetsMax));
+        api.MapPost("/mailboxes/{address}/pass/corrections",
+                (string address, PassCorrections all, Caller caller, PassOperations passes, CancellationToken cancel) =>
+                    passes.CorrectAsync(caller, address, all, cancel).OkAsync())
+            .Describe("applyPassCorrections", "Corrects dates, unique-ids and special uses during a move", 404, 409)
+            .WithDescription($"Give at most {PassOperations.ChangesMax} messages. The user must be moving or held.")
+            .WithMetadata(new RequestSizeLimitAttribute(RequestOctetsMax));
         api.MapPost("/mailboxes/{address}/pass/uids",
                 (string address, SourceUids uids, Caller caller, PassOperations passes, CancellationToken cancel) =>
                     passes.KeepUidsAsync(caller, address, uids, cancel).OkAsync())

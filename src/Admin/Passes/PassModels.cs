@@ -20,10 +20,13 @@ internal sealed record PassFolders(
     IReadOnlyList<PassFolder> Folders,
     [property: Description("If true, a pass may not delete anything")] bool IsMoveFinished,
     [property: Description("The user has finished a move, or has logged in here")] bool IsInUse,
-    [property: Description("The user is moving here, and cannot use the mailbox yet")] bool IsArriving = false);
+    [property: Description("The user is moving here, and cannot use the mailbox yet")] bool IsArriving = false,
+    [property: Description("Why the node refuses corrections now, or null")] string? CorrectionRefusal = null);
 
 internal sealed record MarkedMessage(
-    int Folder, long Number, uint Uid, long ModSeq, string Flags, IReadOnlyList<string> Keywords);
+    int Folder, long Number, uint Uid, long ModSeq, string Flags, IReadOnlyList<string> Keywords,
+    [property: Description("The arrival date")] DateTimeOffset? Arrived = null,
+    [property: Description("The POP3 unique-id, unless it is the number")] string? UniqueId = null);
 
 internal sealed record MarkView(
     [property: Description("The idempotency key")] string Key,
@@ -83,6 +86,14 @@ internal sealed record PassChanges(
     IReadOnlyList<ChangedMark>? Marks = null,
     IReadOnlyList<MetadataEntry>? Metadata = null);
 
+internal sealed record CorrectedMessage(
+    long Number, DateTimeOffset Arrived, [property: Description("Null keeps the unique-id")] string? UniqueId = null);
+
+internal sealed record PassCorrections(
+    int Folder,
+    IReadOnlyList<CorrectedMessage> Messages,
+    [property: Description("A special use that the folder takes from any other")] string? SpecialUse = null);
+
 internal sealed record PassResult([property: Description("The number of messages and folders changed")] int Changed);
 
 internal sealed record SourceUids(
@@ -102,6 +113,7 @@ internal sealed record UidResult([property: Description("False if a client has o
 [JsonSerializable(typeof(MarkOwners))]
 [JsonSerializable(typeof(MetadataEntries))]
 [JsonSerializable(typeof(PassChanges))]
+[JsonSerializable(typeof(PassCorrections))]
 [JsonSerializable(typeof(PassResult))]
 [JsonSerializable(typeof(SourceUids))]
 [JsonSerializable(typeof(UidResult))]

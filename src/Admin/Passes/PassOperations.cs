@@ -1,4 +1,5 @@
 using MailCluster.Actors;
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
@@ -16,11 +17,12 @@ namespace MailCluster.Admin.Passes;
 /// </summary>
 internal sealed class PassOperations(
     CallerDirectory lookup, IMailStore store, OpenFolders folders, ImportMarkStore marks, MoveStore moveStore,
-    IAnnotationStore annotations, AuditLog auditLog)
+    IAnnotationStore annotations, AuditLog auditLog, UpgradeGate gate)
 {
     public const int ChangesMax = 1000;
 
     private const int MarksPerPage = 5000;
+    private const string Correcting = "Correcting imported mail";
 
     private static readonly Refusal Unavailable =
         new(RefusalKind.Unavailable, "The mailbox cannot be changed now", "Try again.");
@@ -43,7 +45,7 @@ internal sealed class PassOperations(
                 IsMoveFinished(user),
                 IsMoveFinished(user)
                     || !(await moveStore.FilterActiveAsync([user.Id.Value], cancellationToken)).IsEmpty,
-                MailboxRules.Allows(MailboxAction.Overwrite, user.Move));
+                user.Allows(MailboxAction.Overwrite), await gate.FindRefusalAsync(Correcting, cancellationToken));
         });
 
     public Task<Outcome<MarkPage>> ListMarksAsync(
@@ -114,7 +116,42 @@ internal sealed class PassOperations(
             {
                 var writer = new PassWriter(
                     user.Id.Mailbox, store.Folders, folders, marks, annotations, cancellationToken);
-                return new UidResult(await writer.KeepUidsAsync(uids));
+                return new UidResult(await writer.KeepUidsAsync(uids, user.Allows(MailboxAction.Overwrite)));
+            }
+            catch (AskFailedException)
+            {
+                return Unavailable;
+            }
+        });
+
+    public Task<Outcome<PassResult>> CorrectAsync(
+        Caller caller, string address, PassCorrections corrections, CancellationToken cancellationToken) =>
+        lookup.Mailbox(caller, Permission.ChangeHost, address, cancellationToken).RunAsync<PassResult>(async user =>
+        {
+            if (corrections.Messages.Count > ChangesMax
+                || corrections.Messages.Any(static each => each.UniqueId is { } id && !ForeignUniqueId.IsValid(id))
+                || (corrections.SpecialUse is { } use && !SpecialUses.All.Contains(use)))
+            {
+                return Refusal.Invalid("The list of corrections", "It is too long, or a value is not valid.");
+            }
+
+            if (!user.Allows(MailboxAction.Overwrite))
+            {
+                return Refusal.Conflict("The user is not moving here", "Clients rely on the present values.");
+            }
+
+            if (await gate.FindRefusalAsync(Correcting, cancellationToken) is { } upgrading)
+            {
+                return Refusal.Upgrading(upgrading);
+            }
+
+            using var audit = caller.Audit("mailbox.pass", user);
+            await auditLog.RecordAsync(audit, cancellationToken);
+            try
+            {
+                var writer = new PassWriter(
+                    user.Id.Mailbox, store.Folders, folders, marks, annotations, cancellationToken);
+                return new PassResult(await writer.CorrectAsync(corrections));
             }
             catch (AskFailedException)
             {
@@ -126,7 +163,8 @@ internal sealed class PassOperations(
 
     public static MarkedMessage ViewOf(PlacedMessage placed) => new(
         placed.Folder.Value, placed.Message.Number.Value, placed.Message.Uid.Value, placed.Message.ModSeq.Value,
-        UploadHeaders.Write(placed.Message.Flags), placed.Keywords);
+        UploadHeaders.Write(placed.Message.Flags), placed.Keywords,
+        DateTimeOffset.FromUnixTimeMilliseconds(placed.Message.InternalDate), placed.ForeignUniqueId);
 
     private static string? FaultOf(PassChanges changes)
     {

@@ -19,6 +19,9 @@ internal sealed class PassWriter(
     /// <summary>A folder's own messages get new UIDs in one commit, which must not delay other mail for long.</summary>
     private const int ShiftedMax = 10_000;
 
+    /// <summary>A move is worth a longer commit, because it cannot finish with other UIDs.</summary>
+    private const int ShiftedInMoveMax = 100_000;
+
     /// <returns>The number of messages and folders that were changed.</returns>
     public async Task<int> ApplyAsync(PassChanges changes)
     {
@@ -65,11 +68,12 @@ internal sealed class PassWriter(
     }
 
     /// <returns>False if the folder cannot have these UIDs.</returns>
-    public async Task<bool> KeepUidsAsync(SourceUids source)
+    public async Task<bool> KeepUidsAsync(SourceUids source, bool isMoving)
     {
+        var shiftedMax = isMoving ? ShiftedInMoveMax : ShiftedMax;
         var (folder, validity) = (new FolderId(source.Folder), new UidValidity(source.UidValidity));
         var row = (await ListAsync()).FirstOrDefault(row => row.Id == folder);
-        if (row is null || (row.UidValidity != validity && row.Counts!.Messages > ShiftedMax)
+        if (row is null || (row.UidValidity != validity && row.Counts!.Messages > shiftedMax)
             || await SendAsync(new MailboxChange.AdoptUids(folder, validity, new Uid(source.UidNext)))
                 != ChangeOutcome.Done)
         {
@@ -84,6 +88,51 @@ internal sealed class PassWriter(
         var order = new UidOrder(numbers.Zip(source.Uids!).DistinctBy(static pair => pair.First).ToDictionary(
             static pair => new MessageNumber(pair.First), static pair => new Uid(pair.Second)));
         return await RenumberAsync(folder, order);
+    }
+
+    /// <returns>The number of messages that were changed. A unique-id that another message has is left out.</returns>
+    public async Task<int> CorrectAsync(PassCorrections corrections)
+    {
+        var folder = new FolderId(corrections.Folder);
+        if (corrections.SpecialUse is { } use)
+        {
+            await SetUseAsync(folder, use);
+        }
+
+        var wanted = corrections.Messages.DistinctBy(static each => each.Number)
+            .ToDictionary(static each => each.Number);
+        string[] ids = [.. wanted.Values.Select(static each => each.UniqueId).OfType<string>()];
+        HashSet<string?> used = [.. await marks.FindUsedIdsAsync(mailbox, ids, cancellationToken)];
+        var before = await marks.FindAsync(mailbox, [.. wanted.Keys], cancellationToken);
+        List<MessageCorrection> messages = [];
+        foreach (var number in before.Where(each => each.Folder == folder).Select(each => each.Message.Number).Order())
+        {
+            var (_, arrived, id) = wanted[number.Value];
+            messages.Add(new(number, arrived.ToUnixTimeMilliseconds(), used.Add(id) ? id : null));
+        }
+
+        if (messages.Count == 0)
+        {
+            return 0;
+        }
+
+        await SendAsync(new MailboxChange.Correct(folder, [.. messages]));
+        var after = await marks.FindAsync(mailbox, [.. wanted.Keys], cancellationToken);
+        return after.ExceptBy(before.Select(ValuesOf), ValuesOf).Count();
+
+        static MessageCorrection ValuesOf(PlacedMessage placed) =>
+            new(placed.Message.Number, placed.Message.InternalDate, placed.ForeignUniqueId);
+    }
+
+    private async Task SetUseAsync(FolderId folder, string use)
+    {
+        var all = await ListAsync();
+        if (folder != FolderId.Inbox && all.Any(row => row.Id == folder))
+        {
+            var changes = all.Where(row => row.Id == folder || row.SpecialUse == use)
+                .Select(row => new MailboxChange.DescribeFolder(row.Id, row.Id == folder ? use : "", null));
+            await SendAsync(new MailboxChange.Batch([.. changes], null));
+        }
     }
 
     private static MessageAttributes FlagsOf(ChangedFlags set) =>

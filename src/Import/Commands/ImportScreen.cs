@@ -170,6 +170,7 @@ internal sealed class ImportScreen(Terminal terminal, bool isJson)
             (report.Recognized, "messages had come here by another way, and were recognized."),
             (report.Metadata, $"metadata entries {were} changed."),
             (report.Flagged, $"messages {were} given the flags that they have at the source."),
+            (report.Corrected, $"messages {were} given the arrival date or POP3 unique-id of the source."),
             (report.Moved, $"messages {were} moved."),
             (report.Deleted, $"messages {were} deleted."),
             (report.Subscriptions, $"subscriptions {were} changed."),

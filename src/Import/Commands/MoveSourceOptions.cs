@@ -167,14 +167,15 @@ internal sealed class MoveSourceOptions
     private OldServer MaildirsOf(AdminClient client, ParseResult arguments)
     {
         var pattern = arguments.GetValue(_maildir)!;
-        var passes = new MaildirMoveSource(
-            client, pattern,
-            UniqueIdFormat.Parse(arguments.GetRequiredValue(_uidlFormat), out var fault)
-                ?? throw new CommandException(ExitCode.Usage, $"--uidl-format: {fault}."))
+        var format = UniqueIdFormat.Parse(arguments.GetRequiredValue(_uidlFormat), out var fault)
+            ?? throw new CommandException(ExitCode.Usage, $"--uidl-format: {fault}.");
+        format.IsAssumed = arguments.GetResult(_uidlFormat) is not { Implicit: false };
+        var passes = new MaildirMoveSource(client, pattern, format)
         {
             AllowsSameSource = arguments.GetValue(_sameSource),
         };
-        return new(Path.GetFullPath(pattern), () => passes, new VerifiedMaildirs(client, pattern, passes.NameOf));
+        var verified = new VerifiedMaildirs(client, pattern, passes.NameOf, format);
+        return new(Path.GetFullPath(pattern), () => passes, verified);
     }
 
     private OldServer ImapOf(AdminClient client, ParseResult arguments)
@@ -196,7 +197,10 @@ internal sealed class MoveSourceOptions
         };
         return new(
             $"{arguments.GetValue(_login)} at {server}", () => passes,
-            new VerifiedImap(LoginOf, Connect, passes.Sieve, listed.Select(static same => same.Key)));
+            new VerifiedImap(LoginOf, Connect, passes.Sieve, listed.Select(static same => same.Key))
+            {
+                Pop3 = passes.Pop3, MailboxesByLogin = passes.MailboxesByLogin,
+            });
 
         ImapAccount Connect(string user, string password) => _access.Open(arguments, server, user, password);
 

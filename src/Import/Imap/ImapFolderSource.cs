@@ -129,11 +129,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
             return messages;
         }
 
-        var identities = await IdentifyAsync(messages, cancellationToken);
-        var ids = await UniqueIds.FindAsync(
-            messages.Where(message => identities[message.Key] is not null)
-                .Select(message => (message.Key, identities[message.Key]!)),
-            cancellationToken);
+        var ids = await MatchUniqueIdsAsync(messages, [], cancellationToken);
         return
         [
             .. messages.Select(message => message with
@@ -142,6 +138,24 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
                 LacksUniqueId = !ids.ContainsKey(message.Key),
             }),
         ];
+    }
+
+    public async Task<Dictionary<string, string>> FindUniqueIdsAsync(
+        IReadOnlyList<(SourceMessage Message, string IdHere)> messages, CancellationToken cancellationToken)
+    {
+        if (UniqueIds is null || messages.Count == 0)
+        {
+            return [];
+        }
+
+        var all = await UniqueIds.ListAsync(cancellationToken);
+        SourceMessage[] others = [.. messages.Where(each => !all.Contains(each.IdHere)).Select(each => each.Message)];
+        if (others.Length == 0)
+        {
+            return [];
+        }
+
+        return await MatchUniqueIdsAsync(others, [.. messages.Select(static each => each.IdHere)], cancellationToken);
     }
 
     public IEnumerable<SourceMessage> Read()
@@ -164,6 +178,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
                     : throw new SourceFault("The old server did not return the message: it was deleted or is damaged."))
             {
                 Uid = uid,
+                LacksDate = message.InternalDate is null,
                 Keywords = [.. keywords.Where(UploadHeaders.IsKeyword)],
                 LosesFlags = !keywords.All(UploadHeaders.IsKeyword),
             };
@@ -196,6 +211,16 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
         }
 
         return headers is { Count: > 0 } ? SourceKey.Of("h", digest.GetHashAndReset()) : null;
+    }
+
+    private async Task<Dictionary<string, string>> MatchUniqueIdsAsync(
+        IReadOnlyList<SourceMessage> messages, HashSet<string> used, CancellationToken cancellationToken)
+    {
+        var identities = await IdentifyAsync(messages, cancellationToken);
+        return await UniqueIds!.FindAsync(
+            messages.Where(message => identities[message.Key] is not null)
+                .Select(message => (message.Key, identities[message.Key]!)),
+            used, cancellationToken);
     }
 
     private IEnumerable<string> ListingWarnings(int announced)

@@ -51,6 +51,8 @@ internal sealed class ExportedMailbox(string root, string address, string export
                 // The message was moved during the export, and is listed in two folders.
                 File.Copy(moved[BaseName(file)], file.FullName, overwrite: true);
             }
+
+            RestoreTime(file.FullName);
         }
 
         foreach (var (path, downloaded) in PathsOf(exported).Zip(PathsOf(address)))
@@ -81,6 +83,16 @@ internal sealed class ExportedMailbox(string root, string address, string export
     /// <summary>Reads the message number from "TIME.MNUMBER.mailcluster,S=SIZE".</summary>
     private static long NumberOf(string name) =>
         long.TryParse(name.Split('.')[1].TrimStart('M'), CultureInfo.InvariantCulture, out var number) ? number : 0;
+
+    /// <summary>The export may have been copied here without its times. Each name has the arrival date too.</summary>
+    private static void RestoreTime(string file)
+    {
+        if (uint.TryParse(Path.GetFileName(file).Split('.')[0], CultureInfo.InvariantCulture, out var seconds)
+            && new DateTimeOffset(File.GetLastWriteTimeUtc(file)).ToUnixTimeSeconds() != seconds)
+        {
+            File.SetLastWriteTimeUtc(file, DateTime.UnixEpoch.AddSeconds(seconds));
+        }
+    }
 
     private static void Replace(string path, string fresh)
     {

@@ -185,7 +185,7 @@ internal sealed class MailboxMove(
             await PassAsync(isLast: true, cancellationToken);
         }
         while (result.LastPasses < LastPassesMax && result.Verification!.Differences.Except(before)
-            .Any(static each => each is { Explanation: null, Item: "message" or "flags" }));
+            .Any(static each => each is { Explanation: null, Item: "message" or "flags" or "UID" or "unique-id" }));
         if (result.Verification!.Unexplained is > 0 and var count && !plan.AcceptsDifferences)
         {
             _ = verification.Cache.Save();

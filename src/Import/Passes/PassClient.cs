@@ -105,6 +105,12 @@ internal sealed class PassClient(AdminClient client, TimeProvider time, string m
         return changed;
     }
 
+    public Task<PassResult> CorrectAsync(PassCorrections corrections, CancellationToken cancellationToken) => AskAsync(
+        () => client.PostAsync(
+            $"{_path}/pass/corrections", corrections, PassJson.Default.PassCorrections, PassJson.Default.PassResult,
+            cancellationToken),
+        cancellationToken);
+
     public async Task<bool> KeepUidsAsync(SourceUids uids, CancellationToken cancellationToken) => (await AskAsync(
         () => client.PostAsync(
             $"{_path}/pass/uids", uids, PassJson.Default.SourceUids, PassJson.Default.UidResult, cancellationToken),

@@ -3,6 +3,9 @@ namespace MailCluster.Import.Verification;
 /// <summary>The old server, as the verification reads it. Several mailboxes use it at the same time.</summary>
 internal interface IVerifiedSource
 {
+    /// <summary>The addresses here by the logins on the old server, for the users that its ACLs name.</summary>
+    IReadOnlyDictionary<string, string> MailboxesByLogin => new Dictionary<string, string>();
+
     /// <exception cref="SourceFault">The address cannot have a mailbox there.</exception>
     IInventoryReader Open(string address);
 

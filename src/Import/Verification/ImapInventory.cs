@@ -24,6 +24,9 @@ internal sealed class ImapInventory(ImapAccount account, Func<CancellationToken,
 
     private readonly Dictionary<ulong, InventoryMessage> _byGmailId = [];
 
+    /// <summary>Lists the POP3 unique-ids. If null, they are not compared.</summary>
+    public Func<CancellationToken, Task<HashSet<string>>>? ListUniqueIds { get; init; }
+
     public void Close() => account.Dispose();
 
     public async Task<Inventory> ListAsync(CancellationToken cancel)
@@ -50,6 +53,16 @@ internal sealed class ImapInventory(ImapAccount account, Func<CancellationToken,
         foreach (var folder in inventory.Folders.Where(static each => !each.IsVirtual).Append<InventoryFolder?>(null))
         {
             await ReadMetadataAsync(inventory, folder, cancel);
+        }
+
+        await ReadAclsAsync(inventory, cancel);
+        if (ListUniqueIds is null)
+        {
+            inventory.AddLeftOut("unique-ids", "of POP3", "Reading them needs --pop3-from.");
+        }
+        else
+        {
+            inventory.UniqueIds = await ListUniqueIds(cancel);
         }
 
         if (readScripts is null)
@@ -148,6 +161,21 @@ internal sealed class ImapInventory(ImapAccount account, Func<CancellationToken,
         UniqueId[] Rest() => [.. uids.Where(open.ContainsKey).Select(static uid => new UniqueId(uid))];
     }
 
+    private async Task ReadAclsAsync(Inventory inventory, CancellationToken cancel)
+    {
+        foreach (var folder in inventory.Folders.Where(static each => !each.IsVirtual))
+        {
+            try
+            {
+                folder.Acl = await account.ReadAclAsync(folder.Path, cancel);
+            }
+            catch (FolderFault fault)
+            {
+                inventory.AddLeftOut("rights", folder.Name, fault.Message);
+            }
+        }
+    }
+
     /// <param name="folder">Null for the entries of the server.</param>
     private async Task ReadMetadataAsync(Inventory inventory, InventoryFolder? folder, CancellationToken cancel)
     {
@@ -179,6 +207,7 @@ internal sealed class ImapInventory(ImapAccount account, Func<CancellationToken,
         var summaries = fetched.Where(static each => each.UniqueId.IsValid).DistinctBy(static each => each.UniqueId)
             .ToList();
         folder.UidValidity = opened.UidValidity;
+        folder.UidNext = opened.UidNext?.Id ?? 0;
         foreach (var summary in summaries)
         {
             var (uid, size, date) = (summary.UniqueId.Id, summary.Size ?? 0, summary.InternalDate?.UtcTicks);
@@ -186,6 +215,7 @@ internal sealed class ImapInventory(ImapAccount account, Func<CancellationToken,
                 folder, uid, Invariant($"{folder.Path} {folder.UidValidity} {uid} {size} {date}"))
             {
                 ListedOctets = size,
+                Date = summary.InternalDate?.ToUnixTimeSeconds(),
                 Flags = InventoryMessage.FlagsOf(SystemFlags.Where(flag => summary.Flags?.HasFlag(flag) == true)
                     .Select(static flag => $"\\{flag}")
                     .Concat(summary.Keywords.Where(static keyword => !keyword.StartsWith('\\')))),

@@ -55,6 +55,7 @@ internal sealed class ImapNamespaces(ImapClient client)
             var listed = new InventoryFolder(name, folder.FullName)
             {
                 SpecialUse = UseOf(folder) ?? SourceFolder.UseOf(name),
+                IsUseDeclared = UseOf(folder) is not null && KindOf(folder) == FolderKind.Special,
                 IsSubscribed = subscribed.Contains(folder.FullName), IsVirtual = KindOf(folder) == FolderKind.Virtual,
                 NameInNamespace = _personal.Skip(1).Select(space => NameOf(folder, space))
                     .FirstOrDefault(other => other != name),

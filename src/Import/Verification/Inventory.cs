@@ -1,4 +1,5 @@
 using MailCluster.Admin.Inventories;
+using MailCluster.Import.Acls;
 
 namespace MailCluster.Import.Verification;
 
@@ -41,6 +42,9 @@ internal sealed class Inventory
 
     public bool HasLoggedIn { get; init; }
 
+    /// <summary>The answer to POP3's UIDL, if the side cannot tell which message has which unique-id.</summary>
+    public HashSet<string>? UniqueIds { get; set; }
+
     /// <summary>Returns false for the entries that a server maintains itself.</summary>
     public static bool IsUserMetadata(string name, bool isOfServer) => name.ToLowerInvariant().Split('/') switch
     {
@@ -71,6 +75,18 @@ internal sealed class InventoryFolder(string name, string path)
 
     /// <summary>0 if it is unknown.</summary>
     public uint UidValidity { get; set; }
+
+    /// <summary>0 if it is unknown.</summary>
+    public uint UidNext { get; set; }
+
+    /// <summary>False if the special use is guessed from the name.</summary>
+    public bool IsUseDeclared { get; init; }
+
+    /// <summary>True if Dovecot has stored an order for POP3, which can differ from that of the UIDs.</summary>
+    public bool HasPop3Order { get; set; }
+
+    /// <summary>Null if the source has no access control list for the folder.</summary>
+    public List<AclEntry>? Acl { get; set; }
 
     /// <summary>Null if the source does not record subscriptions.</summary>
     public bool? IsSubscribed { get; init; }
@@ -103,6 +119,12 @@ internal sealed class InventoryMessage(InventoryFolder folder, uint uid, string 
 
     /// <summary>The result of <see cref="FlagsOf"/>, or null if the source contradicts itself.</summary>
     public string? Flags { get; set; }
+
+    /// <summary>The arrival date in Unix seconds, or null if it is unknown.</summary>
+    public long? Date { get; init; }
+
+    /// <summary>The POP3 unique-id, or null if it is unknown.</summary>
+    public string? UniqueId { get; init; }
 
     public bool HasChangedFlags { get; init; }
 

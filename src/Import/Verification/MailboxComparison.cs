@@ -29,6 +29,8 @@ internal sealed class MailboxComparison(Inventory source, Inventory here, Compar
         .. source.Findings, .. OfFolders(), .. OfSubscriptions(), .. OfScripts(), .. OfMetadata(),
         .. Unreadable(source, "At the source"), .. Unreadable(here, "Here"), .. OfMissing(), .. OfPairs(),
         .. OfSurplus(), .. OfSurplusMetadata(),
+        .. new AttributeComparison(source, here, Matching, rules).Find(
+            [.. Matching.Equal, .. Matching.OtherBody.Where(_ => EstimatesSizes)]),
     ];
 
     private static IEnumerable<Difference> Unreadable(Inventory side, string where) => side.Messages

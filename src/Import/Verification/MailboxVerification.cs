@@ -76,7 +76,9 @@ internal sealed class MailboxVerification(
                 DigestAsync(there, theirs, isHere: false, cancel));
             var comparison = await CompareAsync(there, theirs, ours, rules, cancel);
             cache.Keep(theirs, ours);
-            return new([.. ofSettings, .. comparison.Find()])
+            var ofRights = await new RightsComparison(client, address, source.MailboxesByLogin, rules)
+                .FindAsync(comparison.Matching.Targets, cancel);
+            return new([.. ofSettings, .. ofRights, .. comparison.Find()])
             {
                 SourceMessages = theirs.Messages.Count(static each => !each.Folder.IsVirtual),
                 Messages = ours.Messages.Count,

@@ -2,13 +2,14 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Inventories;
+using MailCluster.Import.Acls;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Import.Verification;
 
 /// <summary>Reads a Maildir. It measures each file, because the sizes in file names can be wrong.</summary>
-internal sealed partial class MaildirInventory(string root) : IInventoryReader
+internal sealed partial class MaildirInventory(string root, UniqueIdFormat format) : IInventoryReader
 {
     /// <summary>The present files of a folder by their names without flags, once one of them was renamed.</summary>
     private (InventoryFolder? Folder, ILookup<string, string>? Files) _relisted;
@@ -31,6 +32,8 @@ internal sealed partial class MaildirInventory(string root) : IInventoryReader
                 ?? new(name, path) { SpecialUse = SourceFolder.UseOf(name), IsSubscribed = subscribed?.Contains(name) };
             var head = uids is [var first, ..] ? first.Split(' ') : [];
             folder.UidValidity = NumberOf(Array.Find(head, static field => field.StartsWith('V'))?[1..]);
+            folder.UidNext = NumberOf(Array.Find(head, static field => field.StartsWith('N'))?[1..]);
+            folder.Acl = ReadAcl(inventory, folder);
             guids.Add((Array.Find(head, static field => field.StartsWith('G'))?[1..], folder.Name));
             var flags = new MaildirFlags(Lines(inventory, path, "dovecot-keywords"), details);
             inventory.Folders.Add(folder);
@@ -66,11 +69,38 @@ internal sealed partial class MaildirInventory(string root) : IInventoryReader
         }
     }
 
-    private static IEnumerable<InventoryMessage> MessagesOf(
+    private static List<AclEntry>? ReadAcl(Inventory inventory, InventoryFolder folder)
+    {
+        try
+        {
+            return File.Exists(Path.Combine(folder.Path, "dovecot-acl"))
+                ? DovecotAclFile.Parse(string.Join('\n', Lines(inventory, folder.Path, "dovecot-acl"))) : null;
+        }
+        catch (FolderFault fault)
+        {
+            inventory.AddUnreadable("rights", folder.Name, fault.Message);
+            return null;
+        }
+    }
+
+    /// <param name="fields">The UID and the further fields of a line of dovecot-uidlist.</param>
+    private string UniqueIdOf(string[] fields, uint uidValidity, string file)
+    {
+        var guid = Array.Find(fields, static field => field is ['G', _, ..])?[1..];
+        return Array.Find(fields, static field => field.StartsWith('P'))?[1..] switch
+        {
+            null => format.Write(new(NumberOf(fields[0]), null, null, guid), uidValidity, file),
+            "" => file,
+            var saved => saved,
+        };
+    }
+
+    private IEnumerable<InventoryMessage> MessagesOf(
         InventoryFolder folder, List<FileInfo> files, string[] uidList, MaildirFlags flags)
     {
         var uids = uidList.Skip(1).Select(static line => line.Split(" :", 2)).Where(static parts => parts.Length == 2)
-            .ToLookup(static parts => parts[1].Split(':')[0], static parts => NumberOf(parts[0].Split(' ')[0]));
+            .ToLookup(static parts => parts[1].Split(':')[0].TrimEnd(), static parts => parts[0].Split(' '));
+        folder.HasPop3Order = uids.Any(static lines => lines.Last().Any(static field => field.StartsWith('O')));
 
         // Repeated runs of rsync leave one message under several names, which differ in their flags.
         return
@@ -79,12 +109,16 @@ internal sealed partial class MaildirInventory(string root) : IInventoryReader
             group file by (Name: MaildirFlags.WithoutFlags(file.Name), Size: real.Exists ? real.Length : 0,
                 Time: real.Exists ? real.LastWriteTimeUtc.Ticks : 0) into same
             let first = same.First()
+            let fields = uids[same.Key.Name].LastOrDefault()
             select new InventoryMessage(
-                folder, uids[same.Key.Name].LastOrDefault(),
+                folder, NumberOf(fields?[0]),
                 FormattableString.Invariant($"{folder.Path}/{same.Key.Name} {same.Key.Size} {same.Key.Time}"))
             {
                 File = $"{Path.GetFileName(first.DirectoryName)}/{first.Name}",
                 Flags = same.Count() == 1 ? flags.Of(first.Name) : null,
+                Date = new DateTimeOffset(same.Key.Time, TimeSpan.Zero).ToUnixTimeSeconds(),
+                UniqueId = fields is not null && folder.Path == root
+                    ? UniqueIdOf(fields, folder.UidValidity, same.Key.Name) : null,
             };
     }
 
@@ -92,7 +126,10 @@ internal sealed partial class MaildirInventory(string root) : IInventoryReader
     private static InventoryFolder? OfExport(string[] details, string path)
     {
         return ValueOf("name ") is not { } name ? null
-            : new(name, path) { SpecialUse = ValueOf("use "), IsSubscribed = ValueOf("subscribed ") != "no" };
+            : new(name, path)
+            {
+                SpecialUse = ValueOf("use "), IsUseDeclared = true, IsSubscribed = ValueOf("subscribed ") != "no",
+            };
 
         string? ValueOf(string key) =>
             Array.Find(details, line => line.StartsWith(key, StringComparison.Ordinal))?[key.Length..];

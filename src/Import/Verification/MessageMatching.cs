@@ -15,10 +15,11 @@ internal sealed class MessageMatching
         OnlyAtSource = source.Messages.FindAll(static each => each.Digest is not null && !each.Folder.IsVirtual);
         OnlyHere = here.Messages.FindAll(static each => each.Digest is not null);
 
-        // Among identical copies, the UID and the flags decide.
+        // Among identical copies, the UID, the date and the flags decide.
         Equal =
         [
             .. Pair(each => (PlaceOf(each), KeyOf(each), UidOf(each), each.Flags)),
+            .. Pair(each => (PlaceOf(each), KeyOf(each), each.Flags, each.Date)),
             .. Pair(each => (PlaceOf(each), KeyOf(each), each.Flags)),
             .. Pair(each => (PlaceOf(each), KeyOf(each), UidOf(each))),
             .. Pair(each => (PlaceOf(each), KeyOf(each))),
@@ -32,7 +33,7 @@ internal sealed class MessageMatching
     /// <summary>The folders here, by the folders of the source.</summary>
     public Dictionary<InventoryFolder, InventoryFolder> Targets { get; }
 
-    /// <summary>The pairs that can differ only in their flags.</summary>
+    /// <summary>The pairs that can differ only in their flags, dates and ids.</summary>
     public List<MessagePair> Equal { get; }
 
     public List<MessagePair> OtherFolder { get; }

@@ -27,6 +27,7 @@ internal sealed class NodeInventory(AdminClient client, string address, TimeProv
             static each => new InventoryFolder(each.Name, each.Name)
             {
                 SpecialUse = each.SpecialUse, UidValidity = each.UidValidity, IsSubscribed = each.IsSubscribed,
+                UidNext = each.UidNext, IsUseDeclared = true,
             });
         inventory.Folders.AddRange(folders.Values);
         inventory.Metadata.AddRange(IsMailOnly ? [] : view.Metadata);
@@ -40,13 +41,19 @@ internal sealed class NodeInventory(AdminClient client, string address, TimeProv
                     folders[each.Folder], each.Uid, FormattableString.Invariant($"{each.Number} {each.Version}"))
                 {
                     Number = each.Number, Flags = InventoryMessage.FlagsOf(each.Flags),
-                    HasChangedFlags = each.IsChanged,
+                    HasChangedFlags = each.IsChanged, Date = each.Date ?? DateIn(each.Version),
+                    UniqueId = each.UniqueId,
                 }));
             after = page.Next;
         }
 
         return inventory;
     }
+
+    /// <summary>Version 0.8.0 reports the arrival date only as the last part of a message's version.</summary>
+    private static long? DateIn(string version) =>
+        long.TryParse(version.Split('.')[^1], NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var date)
+            ? date / 1000 : null;
 
     public async Task DigestAsync(IReadOnlyList<InventoryMessage> messages, bool withContent, CancellationToken cancel)
     {

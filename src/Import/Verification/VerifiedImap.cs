@@ -8,12 +8,20 @@ internal sealed class VerifiedImap(
     Func<string, (string User, string Password)> loginOf, Func<string, string, ImapAccount> connect, ImapServer? sieve,
     IEnumerable<string> listedMailboxes) : IVerifiedSource
 {
+    /// <summary>If null, POP3 unique-ids are not compared.</summary>
+    public ImapServer? Pop3 { get; init; }
+
+    public required IReadOnlyDictionary<string, string> MailboxesByLogin { get; init; }
+
     public IInventoryReader Open(string address)
     {
         var (user, password) = loginOf(address);
         return new ImapInventory(
             connect(user, password),
-            sieve is null ? null : cancel => ManageSieveSource.ReadAsync(sieve, user, password, cancel));
+            sieve is null ? null : cancel => ManageSieveSource.ReadAsync(sieve, user, password, cancel))
+        {
+            ListUniqueIds = Pop3 is null ? null : new Pop3UniqueIds(Pop3, user, password).ListAsync,
+        };
     }
 
     public Task<List<Difference>> CompareUsersAsync(MoveScope scope, CancellationToken cancel) =>

@@ -115,6 +115,7 @@ internal sealed class CommitBatch
                 StoreOperation.SetUids uids => Add(uids, uids.Mailbox.Value),
                 StoreOperation.ReserveUids reserve => Add(reserve, reserve.Mailbox.Value),
                 StoreOperation.RenumberMessages renumber => Add(renumber, renumber.Mailbox.Value),
+                StoreOperation.CorrectMessages correct => Add(correct, correct.Mailbox.Value),
                 StoreOperation.ForgetImport forget => Add(forget, forget.Mailbox.Value),
                 StoreOperation.HideCopy hide => Add(hide, hide.Mailbox.Value),
                 StoreOperation.WriteCollections write => Add(write, write.Mailbox.Value),

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Collections;
 
@@ -84,6 +85,26 @@ internal static class FolderSql
         + "foreign_unique_id = coalesce(m.foreign_unique_id, nullif(m.number, u.new_number)::text) "
         + "FROM (SELECT unnest($3::bigint[]) AS number, unnest($4::bigint[]) AS new_number, "
         + "unnest($5::bigint[]) AS uid) u WHERE m.mailbox = $1 AND m.number = u.number AND m.folder = $2";
+
+    private const string BeginCorrecting = """
+        WITH f AS (UPDATE folder SET highest_modseq = $3, oldest = least(oldest, $4)
+            WHERE mailbox = $1 AND id = $2 AND highest_modseq <= $3 RETURNING 1),
+        m AS (UPDATE mailbox SET tombstone_floor = $3 WHERE id = $1)
+        SELECT CASE WHEN count(*) <> 1
+            THEN refuse('MC003', 'the folder does not exist, or the MODSEQ has already been used') END FROM f
+        """;
+
+    private const string Correct = """
+        WITH u AS (SELECT unnest($2::bigint[]) AS number, unnest($3::bigint[]) AS received,
+            unnest($4::text[]) AS unique_id, unnest($5::bigint[]) AS alike),
+        taken AS (INSERT INTO foreign_unique_id (mailbox, unique_id, number)
+            SELECT $1, unique_id, nullif(alike, 0) FROM u WHERE unique_id <> '' ON CONFLICT DO NOTHING),
+        indexed AS (UPDATE email_row e SET received = u.received FROM u
+            WHERE e.mailbox = $1 AND e.number = u.number AND e.gone = 0 AND e.body > 0)
+        UPDATE message m SET internal_date = u.received,
+            foreign_unique_id = coalesce(nullif(u.unique_id, ''), m.foreign_unique_id)
+        FROM u WHERE m.mailbox = $1 AND m.number = u.number
+        """;
 
     // A moved message lives on in another folder, so it must not be restorable here.
     private const string ForgetMoved = "DELETE FROM message WHERE mailbox = -$1 AND number = ANY ($2)";
@@ -199,6 +220,17 @@ internal static class FolderSql
                 [
                     reserve.Mailbox.Value, reserve.Folder.Value, (long)reserve.OwnUidsFrom.Value,
                     reserve.IsUnopened ? 1 : 0,
+                ]);
+                break;
+            case StoreOperation.CorrectMessages { Messages: var all } correct:
+                yield return (BeginCorrecting,
+                    [correct.Mailbox.Value, correct.Folder.Value, correct.ModSeq.Value, correct.Oldest]);
+                yield return (Correct,
+                [
+                    correct.Mailbox.Value, all.Select(static each => each.Number.Value).ToArray(),
+                    all.Select(static each => each.InternalDate).ToArray(),
+                    all.Select(static each => each.UniqueId ?? "").ToArray(),
+                    all.Select(static each => ForeignUniqueId.AsNumber(each.UniqueId)?.Value ?? 0).ToArray(),
                 ]);
                 break;
             case StoreOperation.RenumberMessages change:

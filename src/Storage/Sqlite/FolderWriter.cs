@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Storage.Sqlite;
@@ -216,6 +217,40 @@ internal sealed class FolderWriter(Database database, CounterCache counters, Rem
         mailbox.LastNumber = Math.Max(mailbox.LastNumber, change.LastNumber);
         folder.LastNumber = Math.Max(folder.LastNumber, change.LastNumber);
         folder.UidNext = Math.Max(folder.UidNext, change.UidNext);
+        mailbox.ModSeq = mailbox.TombstoneFloor = folder.HighestModSeq = change.ModSeq.Value;
+        counters.Dirty(mailbox);
+        counters.Dirty(folder);
+        return null;
+    }
+
+    public string? Correct(StoreOperation.CorrectMessages change)
+    {
+        var mailbox = counters.Find(change.Mailbox.Value);
+        if (mailbox?.Find(change.Folder.Value) is not { } folder || change.ModSeq.Value < mailbox.ModSeq)
+        {
+            return "the folder does not exist, or the MODSEQ has already been used";
+        }
+
+        foreach (var (number, date, uniqueId) in change.Messages)
+        {
+            Run(
+                """
+                UPDATE message SET internal_date = ?3, foreign_unique_id = coalesce(nullif(?4, ''), foreign_unique_id)
+                WHERE mailbox = ?1 AND number = ?2
+                """,
+                mailbox.Mailbox, number.Value, date, uniqueId ?? "");
+            Run(
+                "UPDATE email_row SET received = ?3 WHERE mailbox = ?1 AND number = ?2 AND gone = 0 AND body > 0",
+                mailbox.Mailbox, number.Value, date);
+            if (uniqueId is not null)
+            {
+                Run(
+                    "INSERT OR IGNORE INTO foreign_unique_id (mailbox, unique_id, number) VALUES (?, ?, nullif(?, 0))",
+                    mailbox.Mailbox, uniqueId, ForeignUniqueId.AsNumber(uniqueId)?.Value ?? 0);
+            }
+        }
+
+        folder.Oldest = Math.Min(folder.Oldest, change.Oldest);
         mailbox.ModSeq = mailbox.TombstoneFloor = folder.HighestModSeq = change.ModSeq.Value;
         counters.Dirty(mailbox);
         counters.Dirty(folder);

@@ -100,6 +100,7 @@ internal sealed class UnitWriter(
                 StoreOperation.SetUids uids => _folders.Set(uids),
                 StoreOperation.ReserveUids reserve => _folders.Reserve(reserve),
                 StoreOperation.RenumberMessages renumber => _folders.Renumber(renumber),
+                StoreOperation.CorrectMessages correct => _folders.Correct(correct),
                 StoreOperation.ForgetImport forget => _folders.Forget(forget),
                 StoreOperation.HideCopy hide => _folders.Hide(hide),
                 StoreOperation.EndCopy end => _folders.End(end),

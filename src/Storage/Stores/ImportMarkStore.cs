@@ -5,7 +5,8 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>A message with its folder and the names of its keywords.</summary>
-internal sealed record PlacedMessage(FolderId Folder, FolderMessage Message, ImmutableArray<string> Keywords);
+internal sealed record PlacedMessage(
+    FolderId Folder, FolderMessage Message, ImmutableArray<string> Keywords, string? ForeignUniqueId);
 
 /// <param name="Message">A message that has the mark's body, or null if there is none.</param>
 internal sealed record MarkRow(string Key, string? Note, PlacedMessage? Message);
@@ -18,9 +19,10 @@ internal sealed record MarkWrite(string Key, string? Note = null, string? Former
 /// <summary>Reads and rewrites the marks by which an import follows its messages from one pass to the next.</summary>
 internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
 {
-    private const string Columns =
-        "m.number, m.uid, m.modseq, m.body, m.octets, m.wire_octets, m.internal_date, m.traits, m.flags, m.keywords, "
-        + "m.more_keywords, m.folder";
+    private const string Columns = """
+        m.number, m.uid, m.modseq, m.body, m.octets, m.wire_octets, m.internal_date, m.traits, m.flags, m.keywords,
+        m.more_keywords, m.folder, m.foreign_unique_id
+        """;
 
     // The addition keeps the planner from scanning the mailbox for each mark.
     private const string List =
@@ -55,7 +57,7 @@ internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
                 return await session.ListAsync(
                     List,
                     row => new MarkRow(
-                        row.Text(12), row.IsNull(13) ? null : row.Text(13), row.IsNull(0) ? null : Read(row, names)),
+                        row.Text(13), row.TextOrNull(14), row.IsNull(0) ? null : Read(row, names)),
                     mailbox.Value, after, limit).ConfigureAwait(false);
             },
             cancellationToken);
@@ -80,6 +82,26 @@ internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
                     $"SELECT {Columns} FROM message m WHERE m.mailbox = $1 AND m.number > $2 "
                     + "ORDER BY m.number LIMIT $3",
                     row => Read(row, names), mailbox.Value, after, limit).ConfigureAwait(false);
+            },
+            cancellationToken);
+
+    /// <summary>Returns those of the unique-ids that a message has now. Most were never used, which is quick.</summary>
+    public ValueTask<ImmutableArray<string>> FindUsedIdsAsync(
+        MailboxId mailbox, string[] uniqueIds, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            async session =>
+            {
+                var known = await session.ListAsync(
+                    "SELECT unique_id FROM foreign_unique_id WHERE mailbox = $1 AND unique_id = ANY ($2)",
+                    static row => row.Text(0), mailbox.Value, uniqueIds).ConfigureAwait(false);
+                if (known.IsEmpty)
+                {
+                    return known;
+                }
+
+                return await session.ListAsync(
+                    "SELECT foreign_unique_id FROM message WHERE mailbox = $1 AND foreign_unique_id = ANY ($2)",
+                    static row => row.Text(0), mailbox.Value, known.ToArray()).ConfigureAwait(false);
             },
             cancellationToken);
 
@@ -135,6 +157,6 @@ internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
         var message = FolderStore.Read(row);
         return new(
             new FolderId((int)row.Number(11)), message,
-            message.AllKeywords.IsEmpty || names.IsEmpty ? [] : message.AllKeywords.NamesIn(names));
+            message.AllKeywords.IsEmpty || names.IsEmpty ? [] : message.AllKeywords.NamesIn(names), row.TextOrNull(12));
     }
 }

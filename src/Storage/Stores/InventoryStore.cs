@@ -5,15 +5,17 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Storage.Stores;
 
 /// <param name="IsChanged">True if the flags were changed after the message was stored.</param>
-internal sealed record InventoryRow(FolderMessage Message, int Folder, bool IsChanged, ImmutableArray<string> Keywords);
+internal sealed record InventoryRow(
+    FolderMessage Message, int Folder, bool IsChanged, ImmutableArray<string> Keywords, string? ForeignUniqueId);
 
 /// <summary>Reads a mailbox's own rows to verify a move. It trusts neither counters nor the marks of imports.</summary>
 internal sealed class InventoryStore(ISqlEngine engine)
 {
     // Removed messages have negative numbers.
-    private const string Messages =
-        "SELECT number, uid, modseq, body, octets, wire_octets, internal_date, traits, flags, keywords, "
-        + "more_keywords, folder, changed FROM message WHERE mailbox = $1";
+    private const string Messages = """
+        SELECT number, uid, modseq, body, octets, wire_octets, internal_date, traits, flags, keywords, more_keywords,
+            folder, changed, foreign_unique_id FROM message WHERE mailbox = $1
+        """;
 
     public ValueTask<ImmutableArray<InventoryRow>> ListMessagesAsync(
         MailboxId mailbox, long after, int limit, CancellationToken cancellationToken) =>
@@ -50,6 +52,6 @@ internal sealed class InventoryStore(ISqlEngine engine)
         var message = FolderStore.Read(row);
         return new(
             message, (int)row.Number(11), !row.IsNull(12),
-            message.AllKeywords.IsEmpty || names.IsEmpty ? [] : message.AllKeywords.NamesIn(names));
+            message.AllKeywords.IsEmpty || names.IsEmpty ? [] : message.AllKeywords.NamesIn(names), row.TextOrNull(13));
     }
 }

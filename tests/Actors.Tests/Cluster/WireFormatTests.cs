@@ -102,6 +102,7 @@ public sealed class WireFormatTests : ISourceRefSerializer
         }),
         ["adopt-uids"] = Change(new MailboxChange.AdoptUids(new(2), new(7), new Uid(9))),
         ["renumber"] = Change(new MailboxChange.Renumber(new(2), Numbers, [new(1), new(2), new(3)])),
+        ["correct"] = Change(new MailboxChange.Correct(new(2), [new(new(5), 7, "a"), new(new(6), 8, null)])),
         ["describe"] = Change(new MailboxChange.DescribeFolder(new(2), "", 7)),
         ["batch"] = new MailboxProtocol.Change(
             new MailboxChange.Batch(

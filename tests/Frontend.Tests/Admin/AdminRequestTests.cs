@@ -63,6 +63,10 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
                "mark":{"key":"a","formerKey":"b"}}],"deletions":[{"number":1,"modSeq":1,"key":"k"}],
              "metadata":[{"folder":1,"name":"/private/comment","value":"YQ=="}]}
             """),
+        ("POST", "imports/logins", """{"users":[{"address":"ann@json.test","suspended":true,"line":1}]}"""),
+        ("POST", $"mailboxes/{Ann}/pass/corrections", """
+            {"folder":1,"messages":[{"number":1,"arrived":"2026-01-01T00:00:00Z","uniqueId":"a"}]}
+            """),
         ("POST", $"mailboxes/{Ann}/pass/uids", """{"folder":1,"uidValidity":7,"numbers":[1],"uids":[1]}"""),
         ("POST", $"mailboxes/{Ann}/removed/restore", """{"since":"2026-01-01T00:00:00Z","messages":["A"]}"""),
         ("POST", "administrators", """{"name":"root","password":"long enough","role":"help-desk","tenant":"t"}"""),

@@ -69,6 +69,7 @@ internal static class RoleTable
         {
             Path = "aliases/info@{domain}", Before = [AddAlias],
         },
+        new("POST imports/logins", Who.Host, Body: """{"users":[{"address":"{address}"}]}"""),
         new("POST imports", Who.ChangeTenant, "user.import", $$"""
             {"tenant":"{tenant}","users":[{"address":"cy@{domain}","password":"{PLAIN}{{Secret}}"}],"aliases":[]}
             """),
@@ -144,6 +145,10 @@ internal static class RoleTable
         new("GET mailboxes/{address}/pass/owners", Who.Host),
         new("GET mailboxes/{address}/pass/metadata", Who.Host),
         new("POST mailboxes/{address}/pass/changes", Who.Host, "mailbox.pass", "{}"),
+        new("POST mailboxes/{address}/pass/corrections", Who.Host, "mailbox.pass", """{"folder":1,"messages":[]}""")
+        {
+            Before = ["""POST moves {"state":"held","users":["{address}"],"force":true}"""],
+        },
         new("POST mailboxes/{address}/pass/uids", Who.Host, "mailbox.pass", """{"folder":1,"uidValidity":7}"""),
     ];
 

@@ -17,6 +17,11 @@ public sealed class ClusterVerifyTests(TwoClusters clusters)
         await DeliverAsync(from, $"ann@{d}", $"bob@{d}");
         var move = await new TenantMove(from, to, d).BeginAsync();
         var verify = $"{move.Command.Replace("move run", "move verify", StringComparison.Ordinal)} {d} --content";
+        foreach (var copied in Directory.GetFiles(move.Export, "*:2,*", SearchOption.AllDirectories))
+        {
+            File.SetLastWriteTimeUtc(copied, DateTime.UnixEpoch.AddYears(56));
+        }
+
         await move.PassAsync();
         await to.OkAsync(verify);
         await from.AppendAsync($"ann@{d}", "Work", ["second"]);

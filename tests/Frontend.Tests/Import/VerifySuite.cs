@@ -204,6 +204,126 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
         await node.OkAsync($"move run {_domain} {Source} --finish --accept-differences");
     }
 
+    [Theory]
+    [InlineData(-86_400)]
+    [InlineData(1)]
+    public async Task Other_arrival_dates_are_reported_and_corrected_also_for_moved_and_linked_files(int seconds)
+    {
+        await HoldAndRunAsync();
+        var date = DateTimeOffset.UnixEpoch.AddYears(55).AddSeconds(seconds);
+        File.SetLastWriteTimeUtc($"{Root}/cur/4.old:2,", date.UtcDateTime);
+        Assert.Equal(["different arrival date INBOX, cur/4.old:2,"], await VerifyAsync());
+        File.Move($"{Root}/cur/2.old:2,", $"{Root}/.Work/cur/3.old:2,");
+        File.SetLastWriteTimeUtc($"{Root}/.Work/cur/3.old:2,", date.UtcDateTime);
+        File.Move($"{Root}/cur/1.old:2,", $"{Root}/../kept");
+        File.CreateSymbolicLink($"{Root}/cur/1.old:2,", "../../kept");
+
+        await FinishAsync();
+
+        var shown = await node.DescribeAsync(Ann);
+        var text = Invariant($" {date.ToUnixTimeSeconds()} ");
+        Assert.Equal((7, 2), (shown.Count, shown.Count(line => line.Contains(text, StringComparison.Ordinal))));
+    }
+
+    [Fact]
+    public async Task An_open_mailbox_and_a_dry_run_keep_their_dates()
+    {
+        await node.OkAsync($"move run {Ann} {Source}");
+        File.SetLastWriteTimeUtc($"{Root}/cur/1.old:2,", DateTime.UnixEpoch.AddYears(50));
+
+        await node.OkAsync($"move run {Ann} {Source}");
+        await node.OkAsync($"move hold {Ann}");
+        TenantMove.Has("1 messages would be given the arr", await node.OkAsync($"move run {Ann} {Source} --dry-run"));
+
+        Assert.Equal(["different arrival date INBOX, cur/1.old:2,"], await VerifyAsync());
+    }
+
+    [Fact]
+    public async Task A_copy_without_file_times_does_not_replace_the_true_dates()
+    {
+        Write("cur/1735689600.old:2,", Text("new year"));
+        await HoldAndRunAsync();
+        File.SetLastWriteTimeUtc($"{Root}/cur/1735689600.old:2,", DateTime.UnixEpoch.AddYears(56));
+
+        await node.RefusedAsync("Unexplained differences: 1.", $"move run {Ann} {Source} --finish");
+    }
+
+    [Fact]
+    public async Task Other_POP3_ids_are_corrected_but_not_by_a_forgotten_option()
+    {
+        await HoldAndRunAsync();
+        Assert.Equal(5, (await VerifyAsync("--uidl-format", "%v.%u")).Length);
+
+        await node.OkAsync($"move run {Ann} {Source} --uidl-format %v.%u");
+        await node.RefusedAsync("Unexplained differences: 5.", $"move run {Ann} {Source} --finish");
+
+        Assert.Empty(await VerifyAsync("--uidl-format", "%v.%u"));
+        await FinishAsync("--uidl-format", "%08Xu%08Xv");
+    }
+
+    [Fact]
+    public async Task A_POP3_id_that_the_source_has_twice_is_given_once()
+    {
+        await HoldAndRunAsync();
+        File.AppendAllText($"{Root}/dovecot-uidlist", "1 Psame :1.old\n2 Psame :2.old\n");
+
+        await node.OkAsync($"move run {Ann} {Source}");
+
+        var found = (await FinishAsync())["differences"]!.AsArray();
+        Assert.Single(found, each => (string?)each!["item"] == "unique-id");
+    }
+
+    [Theory]
+    [InlineData("3 V1719400009 N3\n1 :2.old\n2 :1.old\n", "different UIDVALIDITY Work")]
+    [InlineData("3 V1719400001 N3\n1 :2.old\n2 :1.old\n", "different UID Work, cur/1.old:2,")]
+    [InlineData("3 V1719400001 N8\n2 :2.old\n7 :1.old\n", "different UID Work, cur/1.old:2,")]
+    [InlineData("3 V1719400001 N90\n1 :1.old\n2 :2.old\n", "different UIDNEXT Work")]
+    public async Task Other_UIDs_are_reported_and_corrected(string list, string difference)
+    {
+        await HoldAndRunAsync();
+        Write(".Work/dovecot-uidlist", list);
+
+        Assert.Contains(difference, await VerifyAsync());
+        await FinishAsync();
+    }
+
+    [Fact]
+    public async Task An_inbox_that_was_first_copied_without_its_UID_list_gets_all_ids()
+    {
+        File.Move($"{Root}/dovecot-uidlist", $"{_all}/list");
+        await HoldAndRunAsync();
+        File.Move($"{_all}/list", $"{Root}/dovecot-uidlist");
+
+        Assert.Equal(6, (await VerifyAsync()).Length);
+        await FinishAsync();
+    }
+
+    [Fact]
+    public async Task Other_rights_are_reported_unless_the_grantee_does_not_exist()
+    {
+        Write("dovecot-acl", "user=bob lr\n");
+        await HoldAndRunAsync();
+        Write("dovecot-acl", "");
+        Write(".Work/dovecot-acl", "user=bob lr\nuser=gone lr\n");
+
+        Assert.Equal(
+            [$"different rights INBOX, bob@{_domain}", $"different rights Work, bob@{_domain}"], await VerifyAsync());
+        await FinishAsync();
+    }
+
+    [Fact]
+    public async Task A_special_use_that_the_source_declares_later_is_reported_and_corrected()
+    {
+        await HoldAndRunAsync();
+        Write(".Work/mailcluster-folder", "name Work\nuse \\Sent\n");
+
+        Assert.Equal(["different special use Work"], await VerifyAsync());
+        await FinishAsync();
+
+        using var client = await node.LogInAsync(Ann);
+        Assert.Equal("Work", client.GetFolder(SpecialFolder.Sent)!.Name);
+    }
+
     private static string Text(string subject) => $"Message-ID: <same@old.test>\nSubject: {subject}\n\ntext\n";
 
     private async Task HoldAndRunAsync()
@@ -240,6 +360,7 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
     {
         Directory.CreateDirectory(Path.GetDirectoryName($"{Root}/{name}")!);
         File.WriteAllText($"{Root}/{name}", text);
+        File.SetLastWriteTimeUtc($"{Root}/{name}", DateTime.UnixEpoch.AddYears(55));
     }
 
     private void Script(string name, string text, bool isActive)

@@ -70,6 +70,7 @@ internal static class ChangeWire
                 Uids = { renumber.Uids.Select(static uid => uid.Value) },
             },
         },
+        MailboxChange.Correct correct => new() { Correct = Write(correct) },
         MailboxChange.Batch batch => new() { Batch = Write(batch, bodies) },
         MailboxChange.DescribeFolder describe => new() { Describe = Write(describe) },
         _ => throw new UnreachableException(),
@@ -108,6 +109,7 @@ internal static class ChangeWire
             Wire.FolderChange.ChangeOneofCase.Renumber => (new MailboxChange.Renumber(
                 new(change.Renumber.Folder), Read(change.Renumber.Numbers),
                 [.. change.Renumber.Uids.Select(static uid => new Uid(uid))]), []),
+            Wire.FolderChange.ChangeOneofCase.Correct => (Read(change.Correct), []),
             Wire.FolderChange.ChangeOneofCase.Batch when Read(change.Batch) is { } batch =>
                 (batch, BodiesOf(change.Batch.Bodies)),
             Wire.FolderChange.ChangeOneofCase.Describe => (new MailboxChange.DescribeFolder(
@@ -167,6 +169,19 @@ internal static class ChangeWire
         };
         return changes.Length < batch.Changes.Count ? null : new(changes, batch.HasUnchangedSince ? condition : null);
     }
+
+    private static Wire.CorrectMessages Write(MailboxChange.Correct correct) => new()
+    {
+        Folder = correct.Folder.Value,
+        Numbers = Write([.. correct.Messages.Select(static each => each.Number)]),
+        InternalDateMilliseconds = { correct.Messages.Select(static each => each.InternalDate) },
+        UniqueIds = { correct.Messages.Select(static each => each.UniqueId ?? "") },
+    };
+
+    private static MailboxChange.Correct Read(Wire.CorrectMessages correct) => new(
+        new(correct.Folder),
+        [.. Read(correct.Numbers).Zip(correct.InternalDateMilliseconds, correct.UniqueIds).Select(static each =>
+            new MessageCorrection(each.First, each.Second, each.Third.Length > 0 ? each.Third : null))]);
 
     private static Wire.DescribeFolder Write(MailboxChange.DescribeFolder describe)
     {

@@ -95,6 +95,9 @@ public abstract record MailboxChange
     internal sealed record Renumber(FolderId Folder, ImmutableArray<MessageNumber> Numbers, ImmutableArray<Uid> Uids)
         : MailboxChange;
 
+    /// <summary>Gives messages the arrival dates and POP3 unique-ids that they have on another server.</summary>
+    internal sealed record Correct(FolderId Folder, ImmutableArray<MessageCorrection> Messages) : MailboxChange;
+
     /// <summary>Ends an import. New messages then get UIDs above any that the old server would assign.</summary>
     public sealed record EndImport(FolderId Folder) : MailboxChange;
 
@@ -128,6 +131,10 @@ public abstract record MailboxChange
     /// <param name="Changes">Removals come last, at most one for each folder. A Put must not name a source.</param>
     internal sealed record Batch(ImmutableArray<MailboxChange> Changes, ChangeCondition? Condition) : MailboxChange;
 }
+
+/// <param name="InternalDate">The arrival date in Unix milliseconds.</param>
+/// <param name="UniqueId">Null keeps the POP3 unique-id.</param>
+internal readonly record struct MessageCorrection(MessageNumber Number, long InternalDate, string? UniqueId);
 
 /// <summary>How much a write can invalidate what another caller has read. The numbers are sent between nodes.</summary>
 internal enum WriteImpact
