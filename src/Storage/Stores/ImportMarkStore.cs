@@ -5,7 +5,8 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Storage.Stores;
 
 /// <summary>A message with its folder and the names of its keywords.</summary>
-internal sealed record PlacedMessage(FolderId Folder, FolderMessage Message, ImmutableArray<string> Keywords);
+internal sealed record PlacedMessage(
+    FolderId Folder, FolderMessage Message, ImmutableArray<string> Keywords, string? ForeignUniqueId);
 
 /// <param name="Message">A message that has the mark's body, or null if there is none.</param>
 internal sealed record MarkRow(string Key, string? Note, PlacedMessage? Message);
@@ -86,6 +87,26 @@ internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
             },
             cancellationToken);
 
+    /// <summary>Returns those of the unique-ids that a message has now. Most were never used, which is quick.</summary>
+    public ValueTask<ImmutableArray<string>> FindUsedIdsAsync(
+        MailboxId mailbox, string[] uniqueIds, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            async session =>
+            {
+                var known = await session.ListAsync(
+                    "SELECT unique_id FROM foreign_unique_id WHERE mailbox = $1 AND unique_id = ANY ($2)",
+                    static row => row.Text(0), mailbox.Value, uniqueIds).ConfigureAwait(false);
+                if (known.IsEmpty)
+                {
+                    return known;
+                }
+
+                return await session.ListAsync(
+                    "SELECT foreign_unique_id FROM message WHERE mailbox = $1 AND foreign_unique_id = ANY ($2)",
+                    static row => row.Text(0), mailbox.Value, known.ToArray()).ConfigureAwait(false);
+            },
+            cancellationToken);
+
     /// <summary>Finds the other mailboxes that have one of these marks. Marks of messages are not found.</summary>
     public ValueTask<ImmutableArray<(string Key, string Note, string Address)>> FindOwnersAsync(
         MailboxId mailbox, string[] keys, CancellationToken cancellationToken) =>
@@ -137,7 +158,8 @@ internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
     {
         var message = FolderFields.Message(fields);
         var folder = fields.Number("m.folder");
-        return row => new(new FolderId((int)folder(row)), message(row), []);
+        var uniqueId = fields.TextOrNull("m.foreign_unique_id");
+        return row => new(new FolderId((int)folder(row)), message(row), [], uniqueId(row));
     }
 
     private static PlacedMessage WithKeywords(PlacedMessage placed, ImmutableArray<string> names) =>

@@ -5,7 +5,8 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Storage.Stores;
 
 /// <param name="IsChanged">True if the flags were changed after the message was stored.</param>
-internal sealed record InventoryRow(FolderMessage Message, int Folder, bool IsChanged, ImmutableArray<string> Keywords);
+internal sealed record InventoryRow(
+    FolderMessage Message, int Folder, bool IsChanged, ImmutableArray<string> Keywords, string? ForeignUniqueId);
 
 /// <summary>Reads a mailbox's own rows to verify a move. It trusts neither counters nor the marks of imports.</summary>
 internal sealed class InventoryStore(ISqlEngine engine)
@@ -18,7 +19,8 @@ internal sealed class InventoryStore(ISqlEngine engine)
             var message = FolderFields.Message(fields);
             var folder = fields.Number("folder");
             var changed = fields.NumberOrNull("changed");
-            return row => new(message(row), (int)folder(row), changed(row) is not null, []);
+            var uniqueId = fields.TextOrNull("foreign_unique_id");
+            return row => new(message(row), (int)folder(row), changed(row) is not null, [], uniqueId(row));
         });
 
     private static readonly SqlQuery<FolderMessage> ByNumber =

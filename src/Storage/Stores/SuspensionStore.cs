@@ -32,8 +32,9 @@ internal sealed class SuspensionStore(ISqlEngine engine)
         + "OR x.suspended_by + x.suspended_by_host + x.directory_suspended = 0))";
 
     /// <summary>The columns of account that <see cref="Read"/> takes.</summary>
-    public const string Columns =
-        "directory_key, CAST(suspended AS integer), suspended_by | suspended_by_host | (4 * directory_suspended)";
+    public const string Columns = $"directory_key, CAST(suspended AS integer), {Holders}";
+
+    private const string Holders = "suspended_by | suspended_by_host | (4 * directory_suspended)";
 
     private const string Find = $"SELECT id, {Columns} FROM account WHERE ";
 
@@ -41,13 +42,25 @@ internal sealed class SuspensionStore(ISqlEngine engine)
         "UPDATE account SET suspended = $2, suspended_by_host = $3, directory_suspended = $4, suspended_by = $5, "
         + "credential_version = credential_version + 1 WHERE id = $1";
 
-    public static Party Read(ISqlRow row, int first) => (Party)row.Number(first + 2) switch
+    public static Party Read(ISqlRow row, int first) =>
+        HoldersOf((Party)row.Number(first + 2), isSuspended: row.Number(first + 1) != 0, isLocal: row.IsNull(first));
+
+    /// <summary>Declares the fields of account that tell who has suspended the user.</summary>
+    public static Func<ISqlRow, Party> Declare(SqlFields fields)
     {
-        _ when row.Number(first + 1) == 0 => Party.None,
+        var stored = fields.Number(Holders);
+        var isSuspended = fields.Flag("CAST(suspended AS integer)");
+        var directoryKey = fields.TextOrNull("directory_key");
+        return row => HoldersOf((Party)stored(row), isSuspended(row), isLocal: directoryKey(row) is null);
+    }
+
+    private static Party HoldersOf(Party stored, bool isSuspended, bool isLocal) => stored switch
+    {
+        _ when !isSuspended => Party.None,
         Party.None => Party.Unrecorded,
 
         // No sync will resume a user who has left the directory, so an administrator must be able to.
-        var all when all.HasFlag(Party.Directory) && row.IsNull(first) => (all & ~Party.Directory) | Party.Unrecorded,
+        var all when all.HasFlag(Party.Directory) && isLocal => (all & ~Party.Directory) | Party.Unrecorded,
         var all => all,
     };
 

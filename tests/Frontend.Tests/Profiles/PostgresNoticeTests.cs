@@ -139,7 +139,7 @@ public sealed partial class PostgresNoticeTests(TwoWarmNodes nodes) : IClassFixt
         {
             // A feature in use may forbid the change, as for the removal of its plan.
             var (status, body) = await nodes.SendAsync(row, world);
-            Assert.True(status < 300 || (status == 409 && features.Length > 0), $"{status} {body}");
+            Assert.True(status < 300 || (status == 409 && features.Length > 0), $"{body} after {world.Responses}");
         });
     }
 }
