@@ -3,20 +3,14 @@ using System.Security.Cryptography;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
-using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Profiles;
-using MailCluster.Actors.Sending;
 using MailCluster.Actors.Shards;
-using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Routing;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Options;
-using MailCluster.Intake.JunkControl;
 using MailCluster.Storage.Lookups;
 using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Feedback;
-using MailCluster.Storage.Stores.Learning;
 
 namespace MailCluster.Frontend;
 

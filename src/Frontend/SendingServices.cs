@@ -12,7 +12,6 @@ using MailCluster.Remote.Dns;
 using MailCluster.Remote.Signing;
 using MailCluster.Remote.Smtp;
 using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Feedback;
 
 namespace MailCluster.Frontend;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
-using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Accounts;
 

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Profiles;

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using MailCluster.Shared;
 using MailCluster.Shared.Sieve;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;

@@ -1,8 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Operations;
-using MailCluster.Remote.Signing;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Admin.Discovery;

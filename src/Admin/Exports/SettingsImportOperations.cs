@@ -1,4 +1,3 @@
-using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Storage.Declarations;

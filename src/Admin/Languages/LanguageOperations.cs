@@ -1,4 +1,3 @@
-using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Translations;
 using MailCluster.Admin.Operations;

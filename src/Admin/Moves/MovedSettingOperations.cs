@@ -1,4 +1,3 @@
-using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;

@@ -7,7 +7,6 @@ using MailCluster.Remote.Smtp;
 using MailCluster.Shared;
 using MailCluster.Shared.Learning;
 using MailCluster.Shared.Smtp;
-using MailCluster.Storage.Stores.Learning;
 
 namespace MailCluster.Intake.JunkControl;
 

@@ -8,7 +8,6 @@ using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
-using MailCluster.Storage.Stores;
 
 namespace MailCluster.Jmap.Push;
 

@@ -6,9 +6,7 @@ using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Records;
-using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
-using MailCluster.Shared.Sieve;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Jmap.Push;

@@ -1,5 +1,4 @@
 using MailCluster.Actors.Accounts;
-using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Stores;
 
 namespace MailCluster.Storage.Notices;
 

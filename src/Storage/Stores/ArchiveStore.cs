@@ -1,8 +1,6 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using MailCluster.Shared.Text;
 
 namespace MailCluster.Storage.Stores;
 

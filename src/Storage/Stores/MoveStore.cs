@@ -1,6 +1,4 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Accounts;
-using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;

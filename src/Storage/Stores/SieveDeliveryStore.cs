@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;

@@ -1,6 +1,4 @@
-using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using MailCluster.Shared.Sieve;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
 

@@ -3,8 +3,6 @@ using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Tests.Limits;
 using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
-using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Profiles;

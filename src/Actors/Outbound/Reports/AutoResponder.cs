@@ -1,5 +1,4 @@
 using Akka.Actor;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Runtime;

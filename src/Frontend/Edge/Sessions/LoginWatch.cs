@@ -7,7 +7,6 @@ using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
-using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
