@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using MailCluster.Testing;
+using MailCluster.Testing.Dns;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Jmap;
@@ -13,10 +14,12 @@ public sealed class JmapNode : IAsyncLifetime
     public const string Password = "correct horse battery";
     public const string Webmail = "https://webmail.example.org";
 
+    private readonly LoopbackDns _dns = new();
     private int _users;
 
-    public RunningNode Running { get; } = new()
+    public RunningNode Running => field ??= new()
     {
+        Resolver = _dns.EndPoint,
         Settings =
         {
             ["Web:Bindings:0:Endpoint"] = "127.0.0.1:0", ["Web:Bindings:0:Tls"] = "None",
@@ -34,7 +37,11 @@ public sealed class JmapNode : IAsyncLifetime
         await Running.Node.Store.Directory.AddDomainAsync("theirs", "example.net", CancellationToken.None);
     }
 
-    public ValueTask DisposeAsync() => Running.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await Running.DisposeAsync();
+        await _dns.DisposeAsync();
+    }
 
     /// <summary>Calls the admin API, and returns the body of its answer.</summary>
     public async Task<string> AdminAsync(string method, string path, object? body = null)

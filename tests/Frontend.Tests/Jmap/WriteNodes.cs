@@ -5,6 +5,7 @@ using MailCluster.Jmap.Core;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 using MailCluster.Testing;
+using MailCluster.Testing.Dns;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
@@ -17,6 +18,7 @@ public sealed class PostgresWriteNodes() : WriteNodes(2);
 /// <summary>A single node, or a cluster whose users connect to the node that does not own their mailbox.</summary>
 public abstract class WriteNodes(int count) : IAsyncLifetime
 {
+    private readonly LoopbackDns _dns = new();
     private string? _database;
     private int _users;
 
@@ -43,6 +45,7 @@ public abstract class WriteNodes(int count) : IAsyncLifetime
     {
         await Task.WhenAll(All.Select(node => node.DisposeAsync().AsTask()));
         await Push.DisposeAsync();
+        await _dns.DisposeAsync();
         GC.SuppressFinalize(this);
     }
 
@@ -57,6 +60,7 @@ public abstract class WriteNodes(int count) : IAsyncLifetime
     {
         var node = new RunningNode
         {
+            Resolver = _dns.EndPoint,
             Settings =
             {
                 ["Web:Bindings:0:Endpoint"] = "127.0.0.1:0", ["Web:Bindings:0:Tls"] = "None",
