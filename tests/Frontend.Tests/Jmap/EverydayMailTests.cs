@@ -70,6 +70,7 @@ public sealed class EverydayMailTests(SqliteIndexNode node)
 
     [Theory]
     [InlineData(true, "AW:|sv :|Re: AW: [list] WG:|Antw.:|Re(2):|AW[3]:|回复：|Re：|Отв:|ΑΠ:|İlt:|Trả lời:|\u200Fرد:")]
+    [InlineData(true, "תגובה:|Př:|Προωθ:|i\u0307lt:")]
     [InlineData(false, "Lunch:|AW: New|AW|2:|Rest:")]
     public async Task A_reply_joins_its_thread_only_with_a_known_prefix(bool joins, string prefixes)
     {
@@ -83,6 +84,24 @@ public sealed class EverydayMailTests(SqliteIndexNode node)
 
         async Task<string?> ThreadOfAsync(string header) =>
             (string?)(await box.Ann.GetEmailAsync(await box.AppendAsync($"{header}\r\n\r\n")))["threadId"];
+    }
+
+    [Theory]
+    [InlineData("INBOX", "(\\Draft) ")]
+    [InlineData("Drafts", "")]
+    public async Task Replaced_drafts_do_not_fill_their_thread(string folder, string flags)
+    {
+        using var box = await AddAsync(node);
+        var first = await box.Ann.GetEmailAsync(await box.AppendAsync(Reply(1), "Sent"));
+        var versions = string.Join(' ', Enumerable.Repeat(flags + Literal(Reply(1)), 199));
+        await box.ImapAsync($"APPEND {folder} {versions}", $"SELECT {folder}");
+        await box.CountAsync("inbox");
+        await box.ImapAsync("STORE 1:* +FLAGS.SILENT (\\Deleted)", "EXPUNGE");
+        await box.CountAsync("inbox");
+
+        var reply = await box.Ann.GetEmailAsync(await box.AppendAsync(Reply(1)));
+
+        Assert.Equal((string?)first["threadId"], (string?)reply["threadId"]);
     }
 
     [Theory]

@@ -29,6 +29,9 @@ internal sealed class IndexStep
     /// <summary>Bounds the cost of a change, and lets one Email/get fetch a thread.</summary>
     public const int ThreadMax = 200;
 
+    /// <summary>So many removed drafts take no room in their thread. Each step still reads their rows.</summary>
+    private const int FreeDraftsMax = 2000;
+
     private const int GoneFoldersMax = 200;
 
     private readonly AccountHead _head;
@@ -42,6 +45,7 @@ internal sealed class IndexStep
     private readonly Dictionary<long, IndexedRow> _live = [];
     private readonly Dictionary<BodyId, long> _threads = [];
     private readonly Dictionary<BodyId, bool> _attachesPhotos = [];
+    private readonly HashSet<BodyId> _takesRoom = [];
     private readonly Dictionary<(long Number, Uid Uid, long Created), IndexedRow> _written = [];
 
     /// <param name="head">It must come from the same snapshot as the delta.</param>
@@ -99,6 +103,11 @@ internal sealed class IndexStep
             {
                 _live[row.Number] = row;
             }
+
+            if (row.Gone == 0 || !DraftRule.IsDraft(row.Flags, _present.GetValueOrDefault(row.Folder)))
+            {
+                _takesRoom.Add(row.Body);
+            }
         }
     }
 
@@ -107,6 +116,12 @@ internal sealed class IndexStep
     public void Thread(ILookup<BodyId, long> keys, Dictionary<long, long> links, Func<long> newThread)
     {
         var sizes = _threads.Values.CountBy(static thread => thread).ToDictionary();
+        var removedDrafts = _threads.Where(one => !_takesRoom.Contains(one.Key)).CountBy(static one => one.Value);
+        foreach (var (thread, count) in removedDrafts)
+        {
+            sizes[thread] -= Math.Min(count, FreeDraftsMax);
+        }
+
         foreach (var body in Unthreaded.Select(static message => message.Body).ToList())
         {
             var thread = _threads[body] =

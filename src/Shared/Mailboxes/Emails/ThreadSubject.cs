@@ -16,12 +16,12 @@ internal static class ThreadSubject
     private const string Replies = """
         re aw antw antwort sv svar vs vast r rif res resp ref réf rép odp odg odpověď vá válasz ynt yan yanıt atb ats
         bls balas ateb trảlời απ σχετ отв ответ отг на відп відповідь השב תשובה رد پاسخ ตอบ ตอบกลับ उत्तर பதில்
-        回复 回覆 答复 答覆 返信 회신 답장
+        回复 回覆 答复 答覆 返信 회신 답장 תגובה
         """;
 
     private const string Forwards = """
         fw fwd wg doorst vb vl vs fs tr i rv enc pd továbbítás ilt İlt trs yml chuyểntiếp πρθ пересл הועבר
-        إعادةتوجيه ส่งต่อ 转发 轉寄 轉發 転送 전달
+        إعادةتوجيه ส่งต่อ 转发 轉寄 轉發 転送 전달 př προωθ
         """;
 
     /// <summary>A prefix may have a counter or a period, as in "Re[2]:", "AW^3:" and "Rif.:".</summary>
