@@ -40,8 +40,7 @@ internal sealed class DestroyedDrafts(IMailStore store, ISqlEngine engine, BlobU
     {
         var used = call.Request.UsedDrafts.Where(one => one.Key.Account == call.Account.Mailbox)
             .Select(static one => (one.Key.Body, one.Value));
-        (BodyId, long)[] bodies =
-            [.. used.Union(destroyed.Select(static draft => (draft.Body, (long)draft.Octets))).Take(PerCallMax)];
+        var bodies = WithinLimits(used.Union(destroyed.Select(static draft => (draft.Body, (long)draft.Octets))));
         if (bodies is [])
         {
             return;
@@ -59,4 +58,20 @@ internal sealed class DestroyedDrafts(IMailStore store, ISqlEngine engine, BlobU
     }
 
     private static MailboxId OwnerOf(JmapCall call) => UploadStore.DraftsOf(call.Request.User.Account.Mailbox);
+
+    private (BodyId, long)[] WithinLimits(IEnumerable<(BodyId Body, long Octets)> drafts)
+    {
+        List<(BodyId, long)> kept = [];
+        var room = uploads.OctetsPerUser;
+        foreach (var draft in drafts.Take(PerCallMax))
+        {
+            if (draft.Octets <= room)
+            {
+                kept.Add(draft);
+                room -= draft.Octets;
+            }
+        }
+
+        return [.. kept];
+    }
 }

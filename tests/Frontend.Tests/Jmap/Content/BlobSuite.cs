@@ -253,6 +253,22 @@ public abstract class BlobSuite(BlobNode node)
         Assert.Equal("0", await SweepAsync([$"U{id[1..]}"], hoursLater: isErased ? 0 : 2));
     }
 
+    [Fact]
+    public async Task Drafts_that_one_call_destroys_are_kept_only_up_to_the_limit_for_uploads()
+    {
+        using var ann = await node.ConnectAsync($"ann@{await node.AddTenantAsync()}");
+        List<string> destroy = [];
+        while (destroy.Count < 6)
+        {
+            destroy.Add(await ann.StoreAsync(Base64("a/b", Noise(250_000)), "drafts"));
+        }
+
+        await ann.CallAsync("Email/set", new { destroy });
+
+        Assert.NotNull(await ann.ReadBlobAsync($"B{destroy[3][1..]}-1"));
+        Assert.Null(await ann.ReadBlobAsync($"B{destroy[4][1..]}-1"));
+    }
+
     /// <summary>Returns a digit for each upload: 1 if its body still exists.</summary>
     private async Task<string> SweepAsync(List<string> blobs, long hoursLater)
     {
