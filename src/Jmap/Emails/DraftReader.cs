@@ -243,7 +243,8 @@ internal sealed partial class DraftReader(JsonFields email)
                 RefuseIf(lines.Contains(null), fields, name, "has a value that is invalid for a header field");
 
                 // An empty list gives no field, as most fields need at least one item.
-                if (!lines.Contains(null) && value is not JsonArray { Count: 0 })
+                var hasNoId = form == HeaderForm.MessageIds && !string.Concat(lines).Contains('<');
+                if (!lines.Contains(null) && value is not JsonArray { Count: 0 } && !hasNoId)
                 {
                     room -= Encoding.UTF8.GetByteCount(header[field] = string.Concat(lines));
                 }

@@ -35,8 +35,8 @@ internal static partial class HeaderWriter
             HeaderForm.Text => value.AsText() is { } words ? Encode(words, isPhrase: false) : null,
             HeaderForm.Addresses => Join(value, ", ", Address),
             HeaderForm.GroupedAddresses => Join(value, ", ", Group),
-            HeaderForm.MessageIds when value is JsonValue => Bracketed(value),
-            HeaderForm.MessageIds => Join(value, " ", Bracketed),
+            HeaderForm.MessageIds when value is JsonValue => MessageIds(value),
+            HeaderForm.MessageIds => Join(value, " ", MessageIds),
             HeaderForm.URLs => Join(value, ", ", Bracketed),
 
             // MimeKit writes the offset -03:30 as "-03-30".
@@ -78,6 +78,17 @@ internal static partial class HeaderWriter
     private static string? Bracketed(JsonNode? item) =>
         item.AsText() is { } text && !text.Contains(' ') ? Bracket(text) : null;
 
+    /// <summary>Also accepts the text of a whole field, which has any number of ids in angle brackets.</summary>
+    private static string? MessageIds(JsonNode? item)
+    {
+        if (item.AsText() is { } text && string.IsNullOrWhiteSpace(BracketedId().Replace(text, "")))
+        {
+            return string.Join(' ', BracketedId().Matches(text).Select(static id => id.Value));
+        }
+
+        return Bracketed(item);
+    }
+
     private static string? Join(JsonNode? list, string separator, Func<JsonNode?, string?> write) =>
         (list as JsonArray)?.Select(write).ToList() is { } items && !items.Contains(null)
             ? string.Join(separator, items.Where(static item => item!.Length > 0)) : null;
@@ -113,7 +124,8 @@ internal static partial class HeaderWriter
         var domain = email.LastIndexOf('@') + 1;
         if (domain > 0 && !Ascii.IsValid(email) && Ascii.IsValid(email.AsSpan(0, domain)))
         {
-            email = email[..domain] + DomainName.ToAscii(email[domain..]);
+            // The conversion drops one final dot, which must not make a malformed address valid.
+            email = email[..domain] + DomainName.ToAscii(email[domain..] + ".");
         }
 
         // An unfinished address must not become two, or swallow the next one.
@@ -149,6 +161,9 @@ internal static partial class HeaderWriter
 
     [GeneratedRegex(@"(?<=[^ \t])(?=[ \t]+[^ \t])")]
     private static partial Regex FoldingPoint();
+
+    [GeneratedRegex(@"<[^\x00-\x20<>]+>")]
+    private static partial Regex BracketedId();
 
     /// <summary>Matches a NUL, and any line break that is not a fold.</summary>
     [GeneratedRegex(@"\x00|\r(?!\n[ \t]+[^ \t\r])|(?<!\r)\n")]
