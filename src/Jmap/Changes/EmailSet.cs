@@ -2,9 +2,7 @@ using System.Text;
 using MailCluster.Actors.Sharing;
 using MailCluster.Jmap.Blobs;
 using MailCluster.Jmap.Core;
-using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Emails;
-using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Jmap.Changes;
@@ -13,18 +11,22 @@ namespace MailCluster.Jmap.Changes;
 internal sealed class EmailSet(NewEmails creations, DestroyedDrafts drafts, JmapFeatures features)
 {
     private static readonly JmapError DraftIsKept =
-        JmapError.Forbidden("The draft was kept, because this call could not create an Email that may replace it.");
+        JmapError.Forbidden("The draft was kept, because an Email that may replace it could not be created.");
 
     public async ValueTask<MethodResult> RunAsync(JmapCall call)
     {
         var set = new SetCall(call);
+
+        // An implicit call destroys only what has been sent or copied.
+        var followsFailure = call.Request.UnsavedEmails > 0 && !call.IsImplicit;
+        call.Request.UnsavedEmails += set.Create.Objects.Length;
         if (set.Check() is { } invalid)
         {
             return invalid;
         }
 
         var writer = new AccountWriter(call, set.IfInState);
-        var replaced = set.OnlyDestroyed.ToDictionary(static id => id, id => RemovalOf(set, id));
+        var replaced = set.OnlyDestroyed.ToDictionary(static id => id, Removal);
         await creations.ComposeAsync(writer, set.Create, [.. replaced.Values]);
         List<EmailWrite> updates = [];
         foreach (var (id, patch) in set.Update.DistinctBy(static one => one.Id))
@@ -37,7 +39,7 @@ internal sealed class EmailSet(NewEmails creations, DestroyedDrafts drafts, Jmap
 
         await EmailWrite.RunAsync(writer, [.. updates], updates.Count);
         updates.ForEach(write => set.ReportUpdate(write.Key, write.Error));
-        EmailWrite[] removals = [.. set.Destroy.Select(id => replaced.GetValueOrDefault(id) ?? RemovalOf(set, id))];
+        EmailWrite[] removals = [.. set.Destroy.Select(id => replaced.GetValueOrDefault(id) ?? Removal(id))];
         await EmailWrite.RunAsync(writer, Array.FindAll(removals, static write => !write.IsSettled), removals.Length);
         Array.ForEach(removals, write => set.ReportDestroy(write.Key, write.Error));
         if (writer.Failure is null)
@@ -47,10 +49,12 @@ internal sealed class EmailSet(NewEmails creations, DestroyedDrafts drafts, Jmap
         }
 
         return await writer.RespondAsync(set.Respond);
+
+        EmailWrite Removal(string id) => RemovalOf(id, () => followsFailure || set.Create.HasFailures);
     }
 
     /// <summary>A call does not say which new Email replaces which draft, so one failure keeps all drafts.</summary>
-    private static EmailWrite RemovalOf(SetCall set, string id) => new(id, Ids.Email(id), (account, email) =>
+    private static EmailWrite RemovalOf(string id, Func<bool> keepsDrafts) => new(id, Ids.Email(id), (account, email) =>
     {
         if (email is null)
         {
@@ -58,11 +62,11 @@ internal sealed class EmailSet(NewEmails creations, DestroyedDrafts drafts, Jmap
         }
 
         var edit = new EmailValues([], [.. email.Keywords]).Change(email, account)!;
-        return (set.Create.HasFailures && IsOfDraft(edit) ? DraftIsKept : null, edit);
+        return (keepsDrafts() && IsOfDraft(edit) ? DraftIsKept : null, edit);
     });
 
-    private static bool IsOfDraft(MessageEdit removal) => removal.Message.Flags.HasFlag(MessageAttributes.Draft)
-        || removal.Removed.Any(static place => FolderPlan.IsFor(place.Folder, SpecialUses.Drafts));
+    private static bool IsOfDraft(MessageEdit removal) =>
+        removal.Removed.Any(place => DraftRule.IsDraft(removal.Message.Flags, place.Folder));
 
     private static (JmapError?, MessageEdit?) Update(
         JmapRequest request, MailAccount account, StoredEmail email, JsonObject patch, JsonObject immutable)

@@ -73,6 +73,7 @@ internal sealed partial class NewEmails(EmailComposer composer, BlobFinder blobs
     public async ValueTask<MethodResult> ImportAsync(JmapCall call)
     {
         var creations = new Creations(call, "emails");
+        call.Request.UnsavedEmails += creations.Objects.Length;
         var writer = new AccountWriter(call, call.Arguments.Require("emails").Text("ifInState"));
         if (creations.Check() is { } invalid)
         {
@@ -86,6 +87,12 @@ internal sealed partial class NewEmails(EmailComposer composer, BlobFinder blobs
     /// <param name="removals">They join the commit of the last new Emails, unless a creation fails.</param>
     public async ValueTask ComposeAsync(AccountWriter writer, Creations creations, EmailWrite[] removals)
     {
+        // Old versions of Twake Mail repeat the creation id.
+        foreach (var (_, email) in creations.Objects.Where(static one => one.Value["id"].AsText() == one.Id))
+        {
+            email.Remove("id");
+        }
+
         await AddAsync(writer, creations, removals, isImport: false);
         foreach (var (email, created) in creations.Created)
         {
@@ -188,6 +195,8 @@ internal sealed partial class NewEmails(EmailComposer composer, BlobFinder blobs
                 spools.ForEach(static spool => spool.Dispose());
             }
         }
+
+        writer.Call.Request.UnsavedEmails -= creations.Created.Count();
     }
 
     private async ValueTask<EmailWrite> ReceiveAsync(

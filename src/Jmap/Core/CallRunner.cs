@@ -16,26 +16,40 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
     public async ValueTask<List<Invocation>> RunAsync(JmapRequest request, Invocation[] calls)
     {
         var responses = new List<Invocation>();
-        foreach (var call in calls)
+        for (var next = 0; next < calls.Length; next++)
         {
             request.Aborted.ThrowIfCancellationRequested();
-            var method = _methods.GetValueOrDefault(call.Name);
-            var error = method is null ? new("unknownMethod")
-                : !request.Using.Contains(method.Capability)
-                    ? new("unknownMethod", $"Add {method.Capability} to 'using'.")
-                : ResultReferences.Resolve(call.Arguments, responses, request);
-            if (error is not null)
+            var save = SplitSave.Join(calls.AsSpan(next));
+            await RunCallAsync(request, save ?? calls[next], responses);
+            if (save is not null)
             {
-                metrics.Called(method?.Name, error.Type, TimeSpan.Zero);
-                responses.Add(new("error", error.ToJson(), call.Id));
-            }
-            else
-            {
-                await AnswerAsync(request, call, responses);
+                responses.Insert(responses.Count - 1, SplitSave.TakeFirstResponse(responses[^1], calls[next].Id));
+                next++;
             }
         }
 
         return responses;
+    }
+
+    private async ValueTask RunCallAsync(JmapRequest request, Invocation call, List<Invocation> responses)
+    {
+        var method = _methods.GetValueOrDefault(call.Name);
+        var error = method switch
+        {
+            null => new JmapError("unknownMethod"),
+            _ when !request.Using.Contains(method.Capability) =>
+                new JmapError("unknownMethod", $"Add {method.Capability} to 'using'."),
+            _ => ResultReferences.Resolve(call.Arguments, responses, request),
+        };
+        if (error is not null)
+        {
+            metrics.Called(method?.Name, error.Type, TimeSpan.Zero);
+            responses.Add(new("error", error.ToJson(), call.Id));
+        }
+        else
+        {
+            await AnswerAsync(request, call, responses);
+        }
     }
 
     private async ValueTask AnswerAsync(
@@ -45,6 +59,7 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
         var call = new JmapCall(request, request.Primary, new(invocation.Arguments))
         {
             HasReferencedIds = invocation.HasReferencedIds,
+            IsImplicit = invocation.IsImplicit,
         };
         MethodResult result;
         try
@@ -84,7 +99,8 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
         {
             // A draft that was sent must be filed even if the client has gone, or its user would send it again.
             (var aborted, request.Http.RequestAborted) = (request.Aborted, CancellationToken.None);
-            await AnswerAsync(request, new(name, arguments, invocation.Id), responses, call.ImplicitFallback);
+            var following = new Invocation(name, arguments, invocation.Id) { IsImplicit = true };
+            await AnswerAsync(request, following, responses, call.ImplicitFallback);
             request.Http.RequestAborted = aborted;
         }
     }

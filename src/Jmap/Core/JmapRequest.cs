@@ -43,6 +43,9 @@ internal sealed class JmapRequest(
     /// <summary>The sizes of the <see cref="Blobs.DestroyedDrafts"/> whose parts the calls have named.</summary>
     public Dictionary<(MailboxId Account, BodyId Body), long> UsedDrafts => field ??= [];
 
+    /// <summary>The number of Emails that the calls were to compose or import, and have not stored.</summary>
+    public int UnsavedEmails { get; set; }
+
     /// <summary>The bytes that the calls of Blob/copy have stored.</summary>
     public long CopiedOctets { get; set; }
 
@@ -88,6 +91,9 @@ internal sealed record JmapCall(JmapRequest Request, JmapAccount Account, JsonFi
 {
     /// <summary>The argument "ids" is the result of an earlier call, so the client could not count it.</summary>
     public bool HasReferencedIds { get; init; }
+
+    /// <summary>This is the <see cref="ImplicitCall"/> of another call.</summary>
+    public bool IsImplicit { get; init; }
 
     /// <summary>A call that runs after this one has succeeded, and answers under its id (RFC 8620 §3.2).</summary>
     public (string Name, JsonObject Arguments)? ImplicitCall { get; set; }

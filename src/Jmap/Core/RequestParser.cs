@@ -9,6 +9,9 @@ internal sealed record Invocation(string Name, JsonObject Arguments, string Id)
 {
     /// <summary>It stays true after the reference has been resolved.</summary>
     public bool HasReferencedIds { get; } = Arguments.ContainsKey("#ids");
+
+    /// <inheritdoc cref="JmapCall.IsImplicit"/>
+    public bool IsImplicit { get; init; }
 }
 
 /// <summary>The Request object (RFC 8620 §3.3).</summary>

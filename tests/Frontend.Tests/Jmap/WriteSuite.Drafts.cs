@@ -65,7 +65,7 @@ public abstract partial class WriteSuite
         string?[] invalid =
         [
             null, "", "<", "Kim <kim@", $"{own}>, <{own}", $"b@x.test, Kim <{own}>", $"a\r\nBcc: {own}", "a\0\"\\",
-            new('ä', 2000), $"a{new string(' ', 2000)}b",
+            new('ä', 2000), $"a{new string(' ', 2000)}b", $"b＠x.test, Kim <{own}>", $"{own[..^1]}ｇ..",
         ];
         foreach (var email in valid.Concat(invalid))
         {
@@ -80,6 +80,97 @@ public abstract partial class WriteSuite
             Assert.Null(stored["bcc"]);
             Assert.True(valid.Contains(email) == ErrorOf(sent, "s") is null, $"{email}: {sent}");
         }
+    }
+
+    [Theory]
+    [InlineData("Email/set", "'create':('d':('mailboxIds':('F1':true),'attachments':[('blobId':'U1')]))", true)]
+    [InlineData("Email/set", "'ifInState':'old','create':('d':('mailboxIds':('F1':true)))", true)]
+    [InlineData("Email/import", "'emails':('d':('mailboxIds':('F1':true),'blobId':'U1'))", true)]
+    [InlineData("Email/import", "'emails':('d':('mailboxIds':('F1':true),'blobId':'BLOB'))", false)]
+    [InlineData("Email/set", "'create':('d':('mailboxIds':('F1':true)))", false)]
+    public async Task A_later_call_destroys_the_old_draft_only_if_the_new_one_was_saved(
+        string method, string save, bool isKept)
+    {
+        using var ann = await nodes.NewUserAsync();
+        var old = IdOf(await SaveAsync(ann, "'subject':'a'"));
+        save = save.Replace("BLOB", $"B{old[1..]}", StringComparison.Ordinal);
+
+        await ann.SendAsync((method, Json(save)), ("Email/set", Json($"'destroy':['{old}']")));
+
+        Assert.Equal(isKept, Assert.Single(await ListEmailsAsync(ann)) == old);
+    }
+
+    [Theory]
+    [InlineData("'subject':'b'", null, null)]
+    [InlineData("'attachments':[('blobId':'U1')]", "forbidden", "blobNotFound")]
+    public async Task A_save_that_first_destroys_the_old_draft_leaves_one_version(
+        string fields, string? notDestroyed, string? notCreated)
+    {
+        using var ann = await nodes.NewUserAsync();
+        var old = IdOf(await SaveAsync(ann, "'subject':'a'"));
+
+        var responses = await ann.SendAsync(
+            ("Email/set", Json($"'destroy':['{old}']")), ("Email/set", Json($"'create':('d':{Draft(fields)})")),
+            ("Email/query", "{}"));
+
+        var first = responses[0]![1]!;
+        var second = responses[1]![1]!;
+        Assert.Equal(["0", "1", "2"], responses.Select(one => (string)one![2]!));
+        Assert.Equal((notDestroyed, notCreated), (ErrorOf(first, old), ErrorOf(second, "d")));
+        Assert.Null(first["created"] ?? first["notCreated"] ?? second["destroyed"] ?? second["notDestroyed"]);
+        Assert.Equal((string?)first["newState"], (string?)second["oldState"]);
+        Assert.Equal([notCreated is null ? IdOf(second) : old], JmapClient.Texts(responses[2]![1]!["ids"]));
+    }
+
+    [Fact]
+    public async Task A_draft_with_an_empty_message_id_gets_a_new_one()
+    {
+        using var ann = await nodes.NewUserAsync();
+
+        var id = IdOf(await SaveAsync(ann, "'messageId':['']"));
+
+        Assert.NotNull((await CallAsync(ann, "Email/get", $"'ids':['{id}']"))["list"]![0]!["messageId"]);
+    }
+
+    [Fact]
+    public async Task A_sent_draft_is_destroyed_although_another_save_was_refused()
+    {
+        using var ann = await nodes.NewUserAsync();
+        var identity = (await ann.CallAsync("Identity/get"))["list"]![0]!["id"];
+        var id = IdOf(await SaveAsync(ann, $"'from':[('email':'{ann.Address}')],'to':[('email':'{ann.Address}')]"));
+        var send = $"'create':('s':('identityId':'{identity}','emailId':'{id}')),'onSuccessDestroyEmail':['#s']";
+
+        await ann.SendAsync(("Email/set", Json("'create':('bad':())")), ("EmailSubmission/set", Json(send)));
+
+        Assert.DoesNotContain(id, await ListEmailsAsync(ann));
+    }
+
+    /// <summary>Twake Mail did this (linagora/tmail-flutter#892).</summary>
+    [Fact]
+    public async Task A_new_draft_may_repeat_its_creation_id_as_its_id()
+    {
+        using var ann = await nodes.NewUserAsync();
+
+        var id = IdOf(await SaveAsync(ann, "'id':'d'"));
+
+        Assert.Equal([id], await ListEmailsAsync(ann));
+    }
+
+    /// <summary>See apache/james-project#1995, linagora/tmail-flutter#3810 and cyrusimap/cyrus-imapd#3151.</summary>
+    [Fact]
+    public async Task A_draft_can_repeat_a_part_of_one_that_an_earlier_call_has_destroyed()
+    {
+        using var ann = await nodes.NewUserAsync();
+        var old = IdOf(await SaveAsync(ann, $"'attachments':[('blobId':'{await ann.UploadAsync(new byte[9])}')]"));
+        var get = await CallAsync(ann, "Email/get", $"'ids':['{old}']");
+        var draft = Draft($"'attachments':{get["list"]![0]!["attachments"]}");
+
+        await SetAsync(ann, $"'destroy':['{old}']");
+        var saved = await SetAsync(ann, $"'create':('d':{draft})");
+
+        var changes = await CallAsync(ann, "Email/changes", $"'sinceState':'{get["state"]}'");
+        Assert.Equal([IdOf(saved)], JmapClient.Texts(changes["created"]));
+        Assert.Equal([old], JmapClient.Texts(changes["destroyed"]));
     }
 
     private static string Draft(string fields) => $"('mailboxIds':('F1':true),'keywords':('$draft':true),{fields})";
