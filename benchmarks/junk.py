@@ -33,8 +33,9 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 import servers
-from junk_host import BOUNCE, BOUNCE_KINDS, DMARC, FOLDS, JUNK, PROOFS, SERVICE, TEACHERS, WANTED_KINDS, Mail, split
-from junk_public import original_of
+from junk_host import (BARE_BOUNCE, BOUNCE, BOUNCE_KINDS, DMARC, FOLDS, JUNK, PROOFS, SERVICE, TEACHERS, WANTED_KINDS,
+                       Mail, split)
+from junk_public import original_of, recipient_of
 from rig.report import progress, table
 from rig.system import CLIENT_NETWORK, isolate, run, wait_for_port
 
@@ -101,6 +102,8 @@ def send_originals(mails: list[Mail], user: str) -> None:
         client.login(user, PASSWORD)
         for message_id, recipient in filter(None, (original_of(mail.text) for mail in mails if mail.kind == BOUNCE)):
             client.sendmail(user, recipient, f"From: {user}\nMessage-ID: <{message_id}>\n\nHello.\n")
+        named = {recipient_of(mail.text) for mail in mails if mail.kind == BARE_BOUNCE}
+        client.sendmail(user, sorted(filter(None, named)), f"From: {user}\n\nHello.\n")
 
 
 def deliver(pid: int, mails: list[Mail], recipient: str | None = None) -> float:

@@ -101,11 +101,9 @@ def vary(mails: list[Mail]) -> Iterator[Mail]:
             yield mail
         elif mail.kind in WANTED_KINDS:
             yield from (mail._replace(proof=proof) for proof in PROOFS)
-        elif original_of(mail.text):
-            yield mail._replace(kind=BOUNCE)
-            yield mail._replace(text=forge(mail.text))
         else:
-            yield mail._replace(kind=BARE_BOUNCE)
+            yield mail._replace(kind=BOUNCE if original_of(mail.text) else BARE_BOUNCE)
+            yield mail._replace(text=forge(mail.text))
 
 
 def split(corpus: Path, templates: Path, bounces: Path, fold: int | None) -> tuple[list[Mail], list[Mail]]:

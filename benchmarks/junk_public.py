@@ -55,8 +55,17 @@ def original_of(bounce: bytes) -> tuple[str, str] | None:
     return (quoted[2].decode(), recipient[0].decode()) if quoted and recipient else None
 
 
+def recipient_of(bounce: bytes) -> str | None:
+    """Takes the first address in the body for the failed recipient, unless it is that of a postmaster."""
+    named = ADDRESS.findall(bounce.partition(b"\r\n\r\n")[2])
+    return next((one.decode() for one in named if not one.lower().startswith(b"postmaster@")), None)
+
+
 def forge(bounce: bytes) -> bytes:
     """Returns the same bounce for a message that nobody has sent."""
+    if not original_of(bounce):
+        header, gap, body = bounce.partition(b"\r\n\r\n")
+        return header + gap + body.replace(b"@", b"0@")
     for _, quoted in QUOTED_ID.findall(bounce):
         bounce = bounce.replace(quoted, b"0" + quoted)
     return bounce

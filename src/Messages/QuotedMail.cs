@@ -16,7 +16,9 @@ namespace MailCluster.Messages;
 /// <param name="AnsweredIds">The Message-IDs in In-Reply-To, and the last ones in References.</param>
 /// <param name="QuotedIds">The values of the first Message-ID fields in the body.</param>
 /// <param name="Domains">The domains of the addresses in the body.</param>
-internal sealed partial record QuotedMail(string[] AnsweredIds, string[] QuotedIds, string[] Domains)
+/// <param name="Addresses">The first addresses in X-Failed-Recipients and in the body.</param>
+internal sealed partial record QuotedMail(
+    string[] AnsweredIds, string[] QuotedIds, string[] Domains, string[] Addresses)
 {
     /// <summary>Only this much is read. Some bounces have long HTML and images before the returned header.</summary>
     public const int OctetsMax = 256 * 1024;
@@ -24,6 +26,9 @@ internal sealed partial record QuotedMail(string[] AnsweredIds, string[] QuotedI
     private const int IdsMax = 10;
     private const int DomainsMax = 100;
     private const int PartsMax = 20;
+
+    /// <summary>This also limits how many guesses a forged bounce has.</summary>
+    private const int AddressesMax = 10;
 
     /// <summary>This also matches the end of Original-Message-ID (RFC 8098 §3.2.5).</summary>
     [GeneratedRegex(@"(?i)Message-ID:\s{0,80}(<[^<>]{1,998}>|[^\s<>]{1,998})", RegexOptions.CultureInvariant)]
@@ -35,6 +40,10 @@ internal sealed partial record QuotedMail(string[] AnsweredIds, string[] QuotedI
     [GeneratedRegex(@"@([\w.-]{1,253})")]
     private static partial Regex Domain { get; }
 
+    /// <summary>A match starts at the "@" and looks back, so text without addresses is skipped quickly.</summary>
+    [GeneratedRegex(@"@(?<=(\w[\w.+'&=-]{0,63})@)[\w.-]{1,253}")]
+    private static partial Regex Address { get; }
+
     public static async ValueTask<QuotedMail> ReadAsync(IBodyStore bodies, byte[] beginning)
     {
         var length = (uint)beginning.Length;
@@ -45,17 +54,19 @@ internal sealed partial record QuotedMail(string[] AnsweredIds, string[] QuotedI
             var header = tree.Message.Headers;
             var answered = Id.Matches($"{header[HeaderId.References]} {header[HeaderId.InReplyTo]}")
                 .Select(static id => id.Value).Where(static id => id.AsSpan().ContainsAny('<', '@'));
-            var body = BodyOf(tree, beginning);
+            var body = $"{header["X-Failed-Recipients"]}\n{BodyOf(tree, beginning)}";
             var quoted = IdField.Matches(body).Select(static one => MessageIdText.FromInput(one.Groups[1].Value));
             var domains = Domain.Matches(body).Select(static one => one.Groups[1].Value.TrimEnd('.'));
+            var addresses = Address.Matches(body).Select(static one => one.Groups[1].Value + one.Value.TrimEnd('.'));
             return new(
                 [.. answered.TakeLast(IdsMax).Select(MessageIdText.FromInput)],
                 [.. quoted.Distinct().Take(IdsMax)],
-                [.. domains.Distinct().Take(DomainsMax)]);
+                [.. domains.Distinct().Take(DomainsMax)],
+                [.. addresses.Distinct().Take(AddressesMax)]);
         }
         catch (Exception e) when (JunkFeatures.IsDueToMalformedMail(e))
         {
-            return new([], [], []);
+            return new([], [], [], []);
         }
     }
 

@@ -23,6 +23,9 @@ internal sealed class SentMessages(JunkOptions options, SentMessageStore store)
 
     public static long HashOfId(string messageId) => CorrespondentStore.HashOf(messageId);
 
+    /// <summary>The space keeps these hashes apart from those of Message-IDs, which have none.</summary>
+    public static long HashOfRecipient(string address) => CorrespondentStore.HashOf($"to {address}");
+
     public static long HashOfDomain(string domain) => CorrespondentStore.HashOf(DomainName.ToAscii(domain));
 
     public static long HashOfPath(SmtpPath path) => CorrespondentStore.HashOf(TraceHeaders.AddressOf(path));
@@ -44,13 +47,24 @@ internal sealed class SentMessages(JunkOptions options, SentMessageStore store)
             return;
         }
 
-        var message = new SentMessage(user.Account.Mailbox, HashOfId(id), 0, HashOfPath(sent.Envelope.From));
+        var message = new SentMessage(
+            user.Account.Mailbox, HashOfId(id), SentMessage.NoDomain, HashOfPath(sent.Envelope.From));
         var named = sent.Envelope.Recipients.Select(static to => to.Path.Domain).OfType<string>();
-        var reached = sent.Envelope.Recipients.SelectMany(static to => to.Elsewhere)
-            .Select(static far => far.Address[(far.Address.LastIndexOf('@') + 1)..]);
+        var remote = sent.Envelope.Recipients.SelectMany(static to => to.Elsewhere)
+            .Select(static far => far.Address).ToHashSet();
+        var reached = remote.Select(static address => address[(address.LastIndexOf('@') + 1)..]);
         foreach (var domain in named.Union(reached))
         {
             _unsaved.Enqueue(message with { Domain = HashOfDomain(domain) });
+        }
+
+        // Mail with the null sender, such as a read receipt, is never returned.
+        if (!sent.Envelope.From.IsNull)
+        {
+            foreach (var address in remote)
+            {
+                _unsaved.Enqueue(message with { Message = HashOfRecipient(address) });
+            }
         }
 
         _job?.Wake();

@@ -58,6 +58,51 @@ public abstract partial class ClassifierSuite
 
     [Fact]
     [Trait("Tier", "full")]
+    public async Task Bounce_without_a_message_id_needs_the_address_of_a_recent_recipient()
+    {
+        var plain = $"plain-{Node.NewName()}";
+        var kim = $"kim.o'neil+a@{plain}";
+        var mailbox = await SendOriginalAsync(Ann, $"{kim} {Ann} {Bob}");
+        var bounce = $"{Daemon}\n\n{Offer}\n";
+        string[] real =
+        [
+            $"{bounce}<{kim}>:",
+            $"{bounce}{kim}... User unknown",
+            $"{bounce}'{kim.ToUpperInvariant()}'",
+            $"X-Failed-Recipients: {kim}\n{bounce}",
+            $"From: {kim}\nAuto-Submitted: auto-replied\n\n{Offer}",
+        ];
+        foreach (var text in real)
+        {
+            Assert.Equal((text, "INBOX 0"), (text, await ReceiveAsync("", Ann, text)));
+        }
+
+        var guesses = string.Concat(Enumerable.Range(0, 10).Select(static number => $"{number}@a "));
+        foreach (var named in (string[])["", $"lee@{plain}", $"x{kim}", $"{kim}.test", Ann, Bob, guesses + kim])
+        {
+            Assert.Equal((named, "Junk"), (named, (await ReceiveAsync("", Ann, bounce + named))[..4]));
+        }
+
+        Assert.Matches("^Junk", await ReceiveAsync("", Bob, real[0]));
+        Assert.Matches("^Junk", await ReceiveAsync("x@forger.test", Ann, real[0]));
+        await Node.SqlAsync("UPDATE sent_message SET at = at - 8 * 86400000 WHERE mailbox = $1 RETURNING ''", mailbox);
+        Assert.Matches("^Junk", await ReceiveAsync("", Ann, real[0]));
+        Assert.Equal("INBOX 0", await ReceiveAsync("", Ann, $"{real[0]}\nMessage-ID: <1@a>"));
+    }
+
+    [Theory]
+    [Trait("Tier", "full")]
+    [InlineData("", "References: <1@a>\n\n")]
+    [InlineData("MDaemon@relay.test", "\nMessage-ID: <1@a>\n")]
+    public async Task Plain_text_bounce_from_a_relay_is_not_filed(string sender, string reference)
+    {
+        await SendOriginalAsync(Ann, $"kim@{_far} {Bob}");
+
+        Assert.Equal("INBOX 0", await ReceiveAsync(sender, Ann, $"{Daemon}\n{reference}{Offer}\nkim@{_far}"));
+    }
+
+    [Fact]
+    [Trait("Tier", "full")]
     public async Task Answer_reaches_all_readers_of_an_alias_unless_it_fails_dmarc_or_comes_too_late()
     {
         var sales = $"sales@{Judged}";
@@ -161,7 +206,7 @@ public abstract partial class ClassifierSuite
         await Node.SendAsync(sender, recipients, $"From: {sender}\nMessage-ID: <1@a>\n\nhello", login: Ann);
         var mailbox = (await AccountAsync(Ann)).Id.Value;
         await FeedbackNode.UntilAsync(async () =>
-            await Node.SqlAsync("SELECT '' FROM sent_message WHERE mailbox = $1", mailbox) is [_, _]);
+            await Node.SqlAsync("SELECT '' FROM sent_message WHERE mailbox = $1", mailbox) is [_, _, ..]);
         return mailbox;
     }
 

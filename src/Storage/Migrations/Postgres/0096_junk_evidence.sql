@@ -1,5 +1,6 @@
 -- One row for each domain to which a user has sent a message. "message" is the hash of the Message-ID, "domain_hash"
--- that of the recipients' domain, and "sender" that of the envelope sender.
+-- that of the recipients' domain, and "sender" that of the envelope sender. Each remote address that a user has written
+-- to has a row too, with its hash in "message" and 0 in "domain_hash".
 CREATE TABLE sent_message (
     mailbox bigint NOT NULL,
     message bigint NOT NULL,

@@ -4,7 +4,11 @@ using MailCluster.Shared;
 namespace MailCluster.Storage.Stores.Learning;
 
 /// <summary>The hashes of a sent message's Message-ID, of one recipient domain, and of the envelope sender.</summary>
-internal readonly record struct SentMessage(MailboxId User, long Message, long Domain, long Sender);
+internal readonly record struct SentMessage(MailboxId User, long Message, long Domain, long Sender)
+{
+    /// <summary>Marks an entry that has the hash of a remote recipient's address instead of a Message-ID.</summary>
+    public const long NoDomain = 0;
+}
 
 /// <summary>Stores which messages users have sent recently, so that bounces and answers can be recognized.</summary>
 internal sealed class SentMessageStore(ISqlEngine engine, TimeProvider time)
@@ -20,8 +24,10 @@ internal sealed class SentMessageStore(ISqlEngine engine, TimeProvider time)
 
     private const string Find = """
         SELECT mailbox, message, domain_hash, sender FROM sent_message WHERE mailbox = ANY ($1) AND message = ANY ($3)
+            AND (domain_hash <> 0 OR at + 0 > $4)
         UNION ALL
         SELECT mailbox, message, domain_hash, sender FROM sent_message WHERE sender = ANY ($2) AND message = ANY ($3)
+            AND (domain_hash <> 0 OR at + 0 > $4)
         LIMIT 10000
         """;
 
@@ -32,6 +38,9 @@ internal sealed class SentMessageStore(ISqlEngine engine, TimeProvider time)
         """;
 
     private static readonly TimeSpan KeepFor = TimeSpan.FromDays(30);
+
+    /// <summary>An address is easier to guess than a Message-ID. Most servers give up after five days.</summary>
+    private static readonly TimeSpan RecipientAgeMax = TimeSpan.FromDays(7);
 
     /// <summary>All nodes write in the same order, so that their transactions cannot deadlock.</summary>
     public Task AddAsync(IEnumerable<SentMessage> messages, CancellationToken cancellationToken)
@@ -48,7 +57,7 @@ internal sealed class SentMessageStore(ISqlEngine engine, TimeProvider time)
         engine.ReadByIndexAsync(
             session => session.LookUpAsync(
                 Find, static row => new SentMessage(new(row.Number(0)), row.Number(1), row.Number(2), row.Number(3)),
-                mailboxes, senders, messages),
+                mailboxes, senders, messages, (time.GetUtcNow() - RecipientAgeMax).ToUnixTimeMilliseconds()),
             cancellationToken);
 
     /// <returns>True if there may be more to delete.</returns>
