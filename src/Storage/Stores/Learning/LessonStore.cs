@@ -129,7 +129,8 @@ internal sealed class LessonStore(ISqlEngine engine)
     /// <summary>Lessons that may change a verdict on a sender come first.</summary>
     public ValueTask<ImmutableArray<Lesson>> ListUnreadAsync(
         DateTimeOffset until, int limit, CancellationToken cancellationToken) => ListAsync(
-        $"AND l.stage IN (1, {RetractionStage}) ORDER BY l.kind IN (3, 4), l.at, l.id", until, limit, cancellationToken);
+        $"AND l.stage IN (1, {RetractionStage}) ORDER BY l.kind IN (3, 4), l.at, l.id",
+        until, limit, cancellationToken);
 
     /// <summary>Lists the lessons for rspamd. Those that have failed come last.</summary>
     public ValueTask<ImmutableArray<Lesson>> ListUnsentAsync(
