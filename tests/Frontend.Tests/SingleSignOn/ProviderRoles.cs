@@ -14,7 +14,7 @@ internal static class ProviderRoles
     private const string Connect = $"PATCH {Own} {Settings}";
 
     private const string AddFormerUser = """
-        POST tenants/{tenant}/settings/import {"domains":["{domain}"],
+        POST tenants/{tenant}/settings/import {"domains":["{domain}","second.{domain}"],
          "entries":[{"tables":{"former_user":[{"person":"1","address":"{address}","removed":"4000000000000"}]}}]}
         """;
 
