@@ -8,21 +8,29 @@ namespace MailCluster.Actors.Delivery;
 
 /// <summary>
 /// Knows the mailboxes that take no deliveries, because they are being filled from another server and must keep its
-/// UIDs. Their mail waits in the spool.
+/// UIDs. Their mail waits in the spool, also while the user is removed and can be restored.
 /// </summary>
 internal sealed class HeldMailboxes(MailProfiles profiles)
 {
     public const string Reason = "the mailbox is being moved from another server";
 
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async ValueTask<bool> ContainsAsync(MailboxId mailbox) => IsHeld(await profiles.FindAsync(mailbox));
+    public async ValueTask<bool> ContainsAsync(MailboxId mailbox) => IsHeld(await profiles.GetMoveAsync(mailbox));
 
     /// <summary>Also returns true if the store cannot tell, because the spool asks again.</summary>
     public async ValueTask<bool> MayContainAnyAsync(ImmutableArray<MailboxId> mailboxes)
     {
         try
         {
-            return (await profiles.FilterAsync(mailboxes, IsHeld)).Count > 0;
+            foreach (var mailbox in await profiles.FilterAsync(mailboxes, MayBeHeld))
+            {
+                if (await ContainsAsync(mailbox))
+                {
+                    return true;
+                }
+            }
+
+            return false;
         }
         catch (StoreUnavailableException)
         {
@@ -30,6 +38,7 @@ internal sealed class HeldMailboxes(MailProfiles profiles)
         }
     }
 
-    private static bool IsHeld(AccountProfile? profile) =>
-        profile is not null && !MailboxRules.Allows(MailboxAction.Deliver, profile.Terms.Levels.Move);
+    private static bool MayBeHeld(AccountProfile? profile) => profile is null || IsHeld(profile.Terms.Levels.Move);
+
+    private static bool IsHeld(MoveState state) => !MailboxRules.Allows(MailboxAction.Deliver, state);
 }

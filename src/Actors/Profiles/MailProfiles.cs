@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Actors.Profiles;
 
@@ -8,6 +9,9 @@ internal interface IProfileStore
 {
     /// <summary>Returns null if the account does not exist or was removed.</summary>
     ValueTask<AccountProfile?> FindProfileAsync(MailboxId mailbox, CancellationToken cancellationToken);
+
+    /// <summary>Also answers for a removed account, which has no profile.</summary>
+    ValueTask<MoveState> ReadMoveAsync(MailboxId mailbox) => new(MoveState.None);
 
     /// <param name="tenant">0 for the host. A tenant that does not exist has no settings.</param>
     ValueTask<TenantProfile> ReadProfileAsync(TenantId tenant, CancellationToken cancellationToken);
@@ -23,8 +27,11 @@ internal sealed class MailProfiles
     /// <summary>A node of version 0.8.0 saves an automatic reply without a notice.</summary>
     private static readonly TimeSpan LifetimeBesideOldNodes = TimeSpan.FromMinutes(1);
 
+    private readonly IProfileStore _store;
+
     public MailProfiles(ProfileCache cache, IProfileStore store)
     {
+        _store = store;
         Cache = cache;
         Accounts = new(cache, "accounts")
         {
@@ -56,6 +63,13 @@ internal sealed class MailProfiles
 
     /// <inheritdoc cref="IProfileStore.ReadProfileAsync"/>
     public ValueTask<TenantProfile> GetAsync(TenantId tenant) => Tenants.GetAsync(tenant, CancellationToken.None);
+
+    /// <inheritdoc cref="IProfileStore.ReadMoveAsync"/>
+    public async ValueTask<MoveState> GetMoveAsync(MailboxId mailbox)
+    {
+        var profile = await FindAsync(mailbox);
+        return profile?.Terms.Levels.Move ?? await _store.ReadMoveAsync(mailbox);
+    }
 
     /// <summary>Returns the mailboxes whose profiles match. Those that are not cached share round trips.</summary>
     public ValueTask<HashSet<MailboxId>> FilterAsync(

@@ -2,6 +2,7 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Sending;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Storage.Stores;
@@ -27,6 +28,14 @@ internal sealed class ProfileStore(ISqlReader engine) : IProfileStore
         var rows = await engine.ReadByIndexAsync(session => session.ListAsync(OfTenant, tenant.Value), cancellationToken)
             .ConfigureAwait(false);
         return rows[0];
+    }
+
+    public async ValueTask<MoveState> ReadMoveAsync(MailboxId mailbox)
+    {
+        var state = await engine.ReadAsync(
+            session => session.NumberAsync("SELECT state FROM user_move WHERE mailbox = $1", mailbox.Value),
+            CancellationToken.None).ConfigureAwait(false);
+        return (MoveState)(state ?? 0);
     }
 
     private static Func<ISqlRow, AccountProfile> DeclareAccount(SqlFields fields)

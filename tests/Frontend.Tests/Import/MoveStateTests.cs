@@ -28,6 +28,19 @@ public sealed class MoveStateTests(TwoClusters clusters)
     private ManagedNode New => clusters.Postgres;
 
     [Fact]
+    public async Task A_held_mailbox_stays_held_while_its_user_is_removed()
+    {
+        var d = await Old.AddTenantAsync();
+        var ann = await MailboxAsync(Old, $"ann@{d}");
+        await Old.OkAsync($"move hold ann@{d}");
+
+        await Old.Service<IDirectoryStore>().RemoveAccountAsync("ann", d, Cancelled);
+
+        Assert.True(await Old.Service<HeldMailboxes>().ContainsAsync(ann));
+        Assert.True(await Old.Service<HeldMailboxes>().MayContainAnyAsync([ann]));
+    }
+
+    [Fact]
     public void Shares_have_the_states_of_the_rules()
     {
         Has($"v.state IN ({MailboxRuleSql.States(MailboxAction.Open, false)})", ShareSql.OwnerState);
