@@ -84,7 +84,8 @@ internal static class DirectoryTables
 
         if (entry.Alias?.Group is { } group)
         {
-            all.Add(Dependency.Of(group.Tenant));
+            all.Add(Dependency.Of(group.Tenant, Topics.Groups));
+            all.Add(Dependency.Of(group.Tenant, Topics.Directory));
 
             // The members may be in any domain of the tenant, and a domain's notice does not name its tenant.
             all.Add(Dependency.Any(NoticeKind.Domain, Topics.Directory));

@@ -90,7 +90,11 @@ internal sealed class ChangeLog
 
     private void Record(Dependency changed, Notice notice)
     {
-        _young[changed] = _version;
+        if (notice.Topics != Topics.Groups)
+        {
+            _young[changed] = _version;
+        }
+
         if (notice.Kind == NoticeKind.Account)
         {
             // Nothing inherits from an account, so no dependency names one of its topics.

@@ -62,7 +62,8 @@ internal sealed class MailProfiles
         Accounts.GetAsync(mailbox, CancellationToken.None);
 
     /// <inheritdoc cref="IProfileStore.ReadProfileAsync"/>
-    public ValueTask<TenantProfile> GetAsync(TenantId tenant) => Tenants.GetAsync(tenant, CancellationToken.None);
+    public ValueTask<TenantProfile> GetAsync(TenantId tenant) =>
+        Tenants.GetSharedAsync(tenant, CancellationToken.None);
 
     /// <inheritdoc cref="IProfileStore.ReadMoveAsync"/>
     public async ValueTask<MoveState> GetMoveAsync(MailboxId mailbox)

@@ -15,7 +15,7 @@ internal enum NoticeKind
 }
 
 /// <summary>
-/// Says whom a change concerns besides its object, whose own profile is always dropped. The numbers are sent between
+/// Says whom a change concerns besides its object, whose own profile is dropped. The numbers are sent between
 /// nodes.
 /// </summary>
 [Flags]
@@ -35,7 +35,7 @@ internal enum Topics
     /// <summary>A setting of mail that no account's profile inherits, such as an archive or a sending limit.</summary>
     Mail = 8,
 
-    /// <summary>The members of a tenant's groups.</summary>
+    /// <summary>A tenant's groups. Alone, this topic leaves the tenant's own profile valid.</summary>
     Groups = 16,
     Scripts = 32,
     Push = 64,

@@ -20,9 +20,12 @@ internal readonly struct ChangeNotice
 
     /// <param name="user">Null for an administrator, who is never cached.</param>
     public static ChangeNotice Of(AccountRecord? user, Topics topics = Topics.Directory) =>
-        user is null ? default : new(NoticeKind.Account, user.Id.Value, user.Address, topics);
+        user is null ? default : Of(user.Id, user.Address, topics);
 
-    public static ChangeNotice Of(AccountId user, Topics topics) => new(NoticeKind.Account, user.Value, "", topics);
+    public static ChangeNotice Of(AccountId user, Topics topics) => Of(user, "", topics);
+
+    public static ChangeNotice Of(AccountId user, string address, Topics topics) =>
+        new(NoticeKind.Account, user.Value, address, topics);
 
     /// <summary>Names the user or alias that has this address, or had it.</summary>
     public static ChangeNotice OfAddress(string address, Topics topics = Topics.Directory) =>

@@ -92,8 +92,20 @@ internal sealed class SenderListStore(ISqlEngine engine) : ISenderLists
     {
         var (table, column, id) = OwnerColumnOf(owner);
         return engine.ChangeAsync(
-            ScopeOf(owner), NoticeOf(owner, Topics.None),
-            session => session.ChangeRowAsync($"DELETE FROM {table} WHERE {column} = $1 AND pattern = $2", id, pattern),
+            ScopeOf(owner), default(ChangeNotice),
+            async session =>
+            {
+                var change = await session.ChangeRowAsync(
+                    $"DELETE FROM {table} WHERE {column} = $1 AND pattern = $2", id, pattern).ConfigureAwait(false);
+                var other = await session.NumberAsync($"SELECT 1 FROM {table} WHERE {column} = $1 LIMIT 1", id)
+                    .ConfigureAwait(false);
+                if (change == DirectoryChange.Done && other is null)
+                {
+                    DirectorySession.Announce(session, NoticeOf(owner, Topics.None));
+                }
+
+                return change;
+            },
             cancellationToken);
     }
 

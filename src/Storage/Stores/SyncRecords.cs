@@ -112,14 +112,14 @@ internal sealed record SyncStep(SyncAction Action, HostedAddress Address)
     public ChangeNotice ToNotice()
     {
         var groups = ChangeNotice.OfGroups(Address.Domain.Tenant, Address.Domain.Name);
-        var own = ChangeNotice.OfAddress(Address.ToString());
+        var own = ChangeNotice.Of(new(User?.Id ?? 0), Address.ToString(), Topics.Directory);
         return Action switch
         {
             SyncAction.SetGroup or SyncAction.RemoveGroup => groups,
             SyncAction.SetLogin => own.And(groups),
             SyncAction.Rename =>
                 own.And(ChangeNotice.OfMember(Address.Domain.Tenant, User!.Address.Name, User.Address.Domain.Name)),
-            _ => own.And(User is null ? default : ChangeNotice.OfAddress(User.Address.ToString())),
+            _ => own,
         };
     }
 }

@@ -3,6 +3,8 @@ using MailCluster.Frontend.Tests.Admin;
 using MailCluster.Frontend.Tests.RoundTrips;
 using MailCluster.Storage.Notices;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Sharing;
+using Microsoft.Extensions.DependencyInjection;
 using Npgsql;
 using Xunit;
 
@@ -101,6 +103,25 @@ public sealed partial class PostgresNoticeTests(TwoWarmNodes nodes) : IClassFixt
             await client.AskAsync("DATA", "354");
             await client.AskAsync(world.Fill("To: {address}\r\n\r\nHello\r\n."), "250");
         }
+    }
+
+    [Fact]
+    public async Task A_conversion_that_a_rename_has_overtaken_still_drops_the_password()
+    {
+        var world = await nodes.AddTenantAsync(TwoWarmNodes.EveryFeature);
+        var ann = (await nodes.Changing.Node.Store.Directory.FindAccountAsync("ann", world.Fill("{domain}"), Token))!;
+        var shared = nodes.Changing.Node.Services.GetRequiredService<SharedMailboxStore>();
+        Assert.InRange((await nodes.SendAsync(RowOf("POST users/{address}/rename"), world)).Status, 200, 299);
+
+        await AssertNoticedAsync(world, () => shared.SetSharedAsync(ann, isShared: true, Token));
+    }
+
+    [Fact]
+    public async Task Removing_a_user_keeps_the_settings_of_the_tenant()
+    {
+        var world = await nodes.AddTenantAsync();
+        await AssertNoticedAsync(world, () => nodes.SendAsync(RowOf("DELETE users/{address}"), world));
+        Assert.Empty(await nodes.Warm.ListReadsAsync(() => nodes.Warm.UseDomainAsync(world.Fill("{domain}"))));
     }
 
     [Fact]

@@ -57,7 +57,7 @@ internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
             async session =>
                 await session.RunAsync("DELETE FROM user_group WHERE id = $1", group.Id).ConfigureAwait(false) == 0
                     ? (GroupOutcome.NotFound, default)
-                    : (GroupOutcome.Done, NoticeOf(group.Tenant, null)),
+                    : (GroupOutcome.Done, await NoticeAsync(session, group.Tenant, null).ConfigureAwait(false)),
             static result => result.Notice, cancellationToken).ConfigureAwait(false)).Outcome;
 
     /// <summary>Returns what the change of a group would return.</summary>
@@ -89,8 +89,16 @@ internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
     }
 
     /// <param name="added">A new address may be cached as unknown, so it is named too.</param>
-    private static ChangeNotice NoticeOf(TenantId tenant, HostedAddress? added) =>
-        ChangeNotice.OfGroups(tenant, "").And(added is null ? default : ChangeNotice.OfAddress(added.ToString()));
+    private static async ValueTask<ChangeNotice> NoticeAsync(ISqlSession session, TenantId tenant, HostedAddress? added)
+    {
+        if (added is not null)
+        {
+            return ChangeNotice.OfGroups(tenant, added.Domain.Name).And(ChangeNotice.OfAddress(added.ToString()));
+        }
+
+        var domains = await session.ListDomainsAsync(tenant, "", 1).ConfigureAwait(false);
+        return domains is [var first] ? ChangeNotice.OfGroups(tenant, first.Name) : default;
+    }
 
     /// <summary>Removed users count as members, because they can be restored.</summary>
     private static async ValueTask<GroupOutcome> CheckAsync(
@@ -209,7 +217,7 @@ internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
                 }
 
                 await WriteAsync(session, id, edit, addresses).ConfigureAwait(false);
-                return (outcome, NoticeOf(tenant, edit.Address));
+                return (outcome, await NoticeAsync(session, tenant, edit.Address).ConfigureAwait(false));
             },
             static result => result.Notice, cancellationToken).ConfigureAwait(false)).Outcome;
 }

@@ -51,7 +51,8 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
     public Task<DirectoryChange> SetSharedAsync(
         AccountRecord account, bool isShared, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(account), ChangeNotice.OfMember(account.Tenant, account.LocalPart, account.DomainName),
+            DirectoryScope.Of(account),
+            ChangeNotice.Of(account).And(ChangeNotice.OfMember(account.Tenant, account.LocalPart, account.DomainName)),
             async session =>
             {
                 var id = account.Id.Value;

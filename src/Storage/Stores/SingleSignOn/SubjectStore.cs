@@ -11,7 +11,7 @@ internal sealed record LinkedLogin(long Id, string Name, string? Domain)
 {
     public string Table => Domain is null ? "administrator" : "account";
 
-    public ChangeNotice Notice => Domain is null ? default : ChangeNotice.OfAddress(Name, Topics.Private);
+    public ChangeNotice Notice => Domain is null ? default : ChangeNotice.Of(new(Id), Name, Topics.Private);
 
     public static LinkedLogin Of(AccountRecord user) => new(user.Id.Value, user.Address, user.DomainName);
 
