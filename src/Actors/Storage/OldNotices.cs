@@ -29,7 +29,8 @@ internal static class OldNotices
             return new(NoticeKind.All, 0, "", Topics.Jobs);
         }
 
-        if (name.StartsWith(TenantPrefix, StringComparison.Ordinal) && IsId(name[TenantPrefix.Length..], out var tenant))
+        if (name.StartsWith(TenantPrefix, StringComparison.Ordinal)
+            && IsId(name[TenantPrefix.Length..], out var tenant))
         {
             return new(NoticeKind.Tenant, tenant, "", Topics.Directory);
         }

@@ -25,8 +25,8 @@ internal sealed class ProfileStore(ISqlReader engine) : IProfileStore
 
     public async ValueTask<TenantProfile> ReadProfileAsync(TenantId tenant, CancellationToken cancellationToken)
     {
-        var rows = await engine.ReadByIndexAsync(session => session.ListAsync(OfTenant, tenant.Value), cancellationToken)
-            .ConfigureAwait(false);
+        var rows = await engine.ReadByIndexAsync(
+            session => session.ListAsync(OfTenant, tenant.Value), cancellationToken).ConfigureAwait(false);
         return rows[0];
     }
 

@@ -52,7 +52,8 @@ internal sealed class SecondFactorStore(ISqlEngine engine, TimeProvider time)
     /// <returns>Conflict if <paramref name="change"/> returned null.</returns>
     public async Task<DirectoryChange> ChangeAsync(
         long owner, Func<ImmutableArray<FactorRow>, IEnumerable<FactorRow>?> change,
-        CancellationToken cancellationToken) => (await engine.ChangeAsync<(DirectoryChange Change, AccountRecord? User)>(
+        CancellationToken cancellationToken) =>
+        (await engine.ChangeAsync<(DirectoryChange Change, AccountRecord? User)>(
         DirectoryScope.OfLogin(owner),
         async session =>
         {

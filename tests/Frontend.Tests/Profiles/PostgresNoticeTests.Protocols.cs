@@ -117,7 +117,7 @@ public sealed partial class PostgresNoticeTests
             () => Step(SyncAction.Resume, "ann"),
             () => Step(SyncAction.Forward, "cy") with { Targets = ["cy@far.test"] },
             () => Step(SyncAction.SetGroup, "") with { Group = new(null, "team", "Team", []) },
-            () => Step(SyncAction.SetAlias, "team") with { Targets = ["a@far.test"], IsGroup = true, GroupKey = "team" },
+            () => Step(SyncAction.SetAlias, "team") with { Targets = ["a@b.test"], IsGroup = true, GroupKey = "team" },
             () => Step(SyncAction.SetGroup, "") with { Group = new(Team(), "team", "Crew") },
             () => Step(SyncAction.RemoveGroup, "") with { Group = new(Team(), "team", "Crew") },
             () => Step(SyncAction.RemoveAlias, "cy"),

@@ -18,10 +18,10 @@ public sealed partial class PostgresNoticeTests(TwoWarmNodes nodes) : IClassFixt
     private static readonly string[] OfAddresses =
     [
         "users", "aliases", "mailboxes", "quotas/mailboxes", "sending/users", "imports", "shared-mailboxes",
-        "tenants/{name}/groups", "moves ",
+        "tenants/{name}/groups",
     ];
 
-    /// <summary>Leaves out the routes that only read, and those that cannot succeed in <see cref="RoleTable"/>.</summary>
+    /// <summary>Leaves out GET, and the routes that cannot succeed in <see cref="RoleTable"/>.</summary>
     public static TheoryData<string> ChangingRoutes =>
     [
         .. RoleTable.Rows.Where(row => !row.Route.StartsWith("GET ", StringComparison.Ordinal) && row.Status is null)
@@ -155,7 +155,8 @@ public sealed partial class PostgresNoticeTests(TwoWarmNodes nodes) : IClassFixt
         // A row's own set-up replaces that of the same route.
         var others = features.ExceptBy(row.Before.Select(RouteOf), RouteOf);
         var world = await nodes.AddTenantAsync([.. others, .. row.Before]);
-        var isNarrow = OfAddresses.Any(start => $"{route} ".Contains($" {start}", StringComparison.Ordinal));
+        var path = route.Split(' ')[1];
+        var isNarrow = path == "moves" || OfAddresses.Any(start => path.StartsWith(start, StringComparison.Ordinal));
         return await nodes.CheckAsync(world, $"{row.Path} {row.Body}", isNarrow, async () =>
         {
             // A feature in use may forbid the change, as for the removal of its plan.

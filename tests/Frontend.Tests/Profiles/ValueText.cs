@@ -16,7 +16,8 @@ internal static class ValueText
         }
 
         var type = value.GetType();
-        if (type.IsValueType && type.IsGenericType || type.FullName!.StartsWith("MailCluster", StringComparison.Ordinal))
+        var isOurs = type.FullName!.StartsWith("MailCluster", StringComparison.Ordinal);
+        if (isOurs || type is { IsValueType: true, IsGenericType: true })
         {
             var fields = type.GetFields(Fields).Select(field => $"{NameOf(field)}={Of(field.GetValue(value))}");
             return $"({string.Join(' ', fields)})";

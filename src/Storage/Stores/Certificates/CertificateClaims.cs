@@ -102,7 +102,8 @@ internal sealed class CertificateClaims(ISqlEngine engine)
             ? engine.WriteBookkeepingAsync(session => FinishAsync(session, row, step, now), cancellationToken)
             : engine.ChangeAsync(
                 DirectoryScope.Host with { Domains = [row.Id.Domain] }, session => FinishAsync(session, row, step, now),
-                isSaved => isSaved ? ChangeNotice.OfDomain(row.Id.Subject, Topics.Private) : default, cancellationToken);
+                isSaved => isSaved ? ChangeNotice.OfDomain(row.Id.Subject, Topics.Private) : default,
+                cancellationToken);
 
     private static async ValueTask<bool> FinishAsync(
         ISqlSession session, CertificateRow row, CertificateStep step, DateTimeOffset now)
