@@ -7,7 +7,6 @@ using MailCluster.Actors.Storage;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Records;
 using MailCluster.Shared.Sasl;
-using MailCluster.Storage.Stores;
 
 namespace MailCluster.Jmap.Push;
 
