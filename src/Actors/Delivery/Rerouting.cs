@@ -77,8 +77,7 @@ internal sealed class Rerouting(
             return;
         }
 
-        var at = DateTimeOffset.UnixEpoch;
-        if (!await CommitAsync([.. due.Select(row => new StoreOperation.DeferSpooled(row.Id, 0, at, null))], guard))
+        if (!await CommitAsync([.. due.SelectMany(forwards.Release)], guard))
         {
             throw new StoreUnavailableException("The forwards of held mail could not be released.");
         }

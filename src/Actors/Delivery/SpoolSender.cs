@@ -78,7 +78,7 @@ internal sealed class SpoolSender(
             }
 
             var isHeld = Features is not null && await Features.Held.ContainsAsync(mailbox);
-            if (Features is not null && (isHeld || rows.Any(static row => row.LastError == HeldMailboxes.Reason))
+            if (Features is not null && (isHeld || rows.Any(HasWaitedForMove))
                 && await Features.Rerouting.ToRelayHostAsync(rows, guard, spool))
             {
                 return new(mailbox, VisitEnd.More, TimeSpan.Zero);
@@ -150,6 +150,9 @@ internal sealed class SpoolSender(
 
     private ValueTask ReleaseForwardsAsync(ImmutableArray<SpoolRow> rows, ShardEpoch guard) =>
         Features?.Rerouting.ReleaseForwardsAsync(rows, guard, spool) ?? default;
+
+    private static bool HasWaitedForMove(SpoolRow row) =>
+        row.LastError == HeldMailboxes.Reason || WaitingForwards.IsMarked(row);
 
     private static string ReasonOf(SpoolRow row, string reason)
     {

@@ -24,7 +24,9 @@ internal sealed class WaitingForwards(
     /// <summary>The store lists 1,000 rows of a message. With more copies than this, no forward waits.</summary>
     private const int CopiesMax = 900;
 
-    public static bool IsMarked(SpoolRow row) => row.LastError?.StartsWith(Reason, StringComparison.Ordinal) == true;
+    public static bool IsMarked(SpoolRow row) => IsMark(row.LastError);
+
+    public static bool IsMark(string? error) => error?.StartsWith(Reason, StringComparison.Ordinal) == true;
 
     /// <summary>The first way to a target counts, so no copies wait for each other. A way with no hold wins.</summary>
     public static void AddWay(Dictionary<CopyTarget, MailboxId> ways, CopyTarget target, MailboxId heldForwarder)
@@ -77,6 +79,20 @@ internal sealed class WaitingForwards(
         }
 
         return found;
+    }
+
+    /// <summary>
+    /// A local row keeps its mark, because its user may have left meanwhile. A remote row starts its lifetime again,
+    /// or else the first 4yz reply after a long hold would bounce it.
+    /// </summary>
+    public IEnumerable<StoreOperation> Release(SpoolRow row)
+    {
+        var mark = row.Remote is null ? row.LastError : null;
+        yield return new StoreOperation.DeferSpooled(row.Id, 0, DateTimeOffset.UnixEpoch, mark);
+        if (row.Remote is not null)
+        {
+            yield return new StoreOperation.RestartLifetime(row.Id, time.GetUtcNow());
+        }
     }
 
     private static string ReasonOf(SpoolRow awaited) =>

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text;
+using MailCluster.Actors.Delivery;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
@@ -127,7 +128,8 @@ internal static class QueueCommand
                     ? [await client.GetAsync(
                         $"queue/{AdminClient.Escape(named)}", QueueJson.Default.QueuedView, cancellationToken)]
                     : await ReadAsync(client, "", null, null, cancellationToken);
-                var count = waiting.Count(static row => row.Held is null);
+                var count = waiting.Count(
+                    row => row.Held is null && !(arguments.GetValue(all) && WaitingForwards.IsMark(row.LastError)));
                 terminal.Line(string.Create(
                     CultureInfo.InvariantCulture, $"{count} queued messages would be retried."));
                 return;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
@@ -102,7 +103,8 @@ internal sealed class QueueOperations(
     public async Task<Outcome<RetriedView>> RetryAllAsync(Caller caller, CancellationToken cancellationToken) =>
         caller.Require(Permission.ChangeHost) is { } denied ? denied : new RetriedView(await ChangeAllAsync(
             after => spool.ListAsync(new SpoolFilter(), after, RowsPerCommit, cancellationToken),
-            static row => row.Remote is not { IsHeld: true }, rows => writes.MakeDueAsync(caller, rows)));
+            static row => row.Remote is not { IsHeld: true } && !WaitingForwards.IsMarked(row),
+            rows => writes.MakeDueAsync(caller, rows)));
 
     /// <param name="user">The sender whose held messages are released, or null for all senders.</param>
     public Task<Outcome<QueueChangeView>> ReleaseAllAsync(

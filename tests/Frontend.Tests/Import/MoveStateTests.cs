@@ -186,6 +186,70 @@ public sealed class MoveStateTests(TwoClusters clusters)
     }
 
     [Fact]
+    public async Task A_waiting_forward_follows_a_target_who_has_left_meanwhile()
+    {
+        var d = await HoldForwardAsync(Old);
+        await Old.OkAsync($"move away bob@{d}");
+
+        await Old.OkAsync($"move finish ann@{d}");
+
+        await WaitForQueueAsync(Old, d, rows => rows.All(row => row.Remote is not null));
+        Assert.Equal("1 0", await CountAsync(Old, d, "ann", "bob"));
+        await WaitForQueueAsync(Old, d, rows => rows.Length == 1);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_waiting_forward_gets_its_whole_lifetime_after_the_hold(bool isPostgres)
+    {
+        var node = isPostgres ? New : Old;
+        var d = await HoldForwardAsync(node, isRemote: true);
+        var queued = (await FindForwardAsync(node, d)).Queued;
+
+        await node.OkAsync($"move finish ann@{d}");
+
+        await WaitForQueueAsync(node, d, rows => rows.Length == 1);
+        Assert.True((await FindForwardAsync(node, d)).Queued > queued);
+    }
+
+    [Fact]
+    public async Task A_waiting_forward_is_left_out_when_the_whole_queue_is_retried()
+    {
+        var d = await HoldForwardAsync(Old, isRemote: true);
+        var due = (await FindForwardAsync(Old, d)).NextAttempt;
+
+        await Old.OkAsync("queue retry --all");
+
+        Assert.Equal(due, (await FindForwardAsync(Old, d)).NextAttempt);
+    }
+
+    [Fact]
+    public async Task A_waiting_forward_leaves_when_its_user_is_erased()
+    {
+        var d = await HoldForwardAsync(Old);
+
+        await Old.OkAsync($"user remove ann@{d} --for-good --yes");
+        await Old.OkAsync("queue retry --all");
+
+        await WaitForQueueAsync(Old, d, rows => rows.All(row => row.IsParked));
+        Assert.Equal("1", await CountAsync(Old, d, "bob"));
+    }
+
+    [Fact]
+    public async Task A_waiting_forward_outlasts_a_removal_that_is_undone()
+    {
+        var d = await HoldForwardAsync(Old);
+
+        await Old.OkAsync($"user remove ann@{d} --yes");
+        await Old.OkAsync($"user restore ann@{d}");
+        await Old.OkAsync($"move finish ann@{d}");
+
+        await WaitForQueueAsync(Old, d, rows => rows is []);
+        Assert.Equal("1 1", await CountAsync(Old, d, "ann", "bob"));
+    }
+
+    [Fact]
     public async Task A_forwarding_target_that_is_also_a_recipient_does_not_wait_and_a_loop_ends()
     {
         var d = await Old.AddTenantAsync();
@@ -243,6 +307,29 @@ public sealed class MoveStateTests(TwoClusters clusters)
         await WaitForQueueAsync(Old, d, rows => rows is []);
         await WaitForQueueAsync(New, d, rows => rows is []);
         Assert.Equal("4 4 4", await CountAsync(New, d, "ann", "bob", "vault"));
+    }
+
+    /// <summary>Holds a message for ann, who forwards to bob. The relay host is down. Returns the domain.</summary>
+    private async Task<string> HoldForwardAsync(ManagedNode node, bool isRemote = false)
+    {
+        var d = await node.AddTenantAsync(Old.NewName());
+        await node.OkAsync($"user forward ann@{d} bob@{d} --keep");
+        await node.OkAsync($"relay set {d} {FreePort.OnLoopback()}");
+        if (isRemote)
+        {
+            await node.OkAsync($"move start bob@{d}");
+        }
+
+        await node.OkAsync($"move hold ann@{d}");
+        await DeliverAsync(node, $"ann@{d}");
+        await WaitForQueueAsync(node, d, rows => rows.Any(row => row.Attempts > 0));
+        return d;
+    }
+
+    private static async Task<SpoolRow> FindForwardAsync(ManagedNode node, string domain)
+    {
+        var rows = await node.Service<ISpoolStore>().ListAsync(new(Domain: domain), default, 100, Cancelled);
+        return rows.Single(row => row.Remote is not null);
     }
 
     private static async Task<MailboxId> MailboxAsync(ManagedNode node, string address) =>
