@@ -45,8 +45,10 @@ public sealed class AclImportTests : IDisposable
         Assert.All(
             (string[])["nobody@example.test was not imported", "denies rights", "reduced to lr,", "was left out"],
             expected => Assert.Contains(expected, report, StringComparison.Ordinal));
+        Assert.DoesNotContain("different: rights", Verify(), StringComparison.Ordinal);
 
         node.Admin("share", "remove", Ann, Eva, "--folder", "Plans");
+        Assert.Contains($"different: rights Plans, {Eva}", Verify(), StringComparison.Ordinal);
         node.Admin("share", "add", Ann, Eva, "--folder", "Private");
         node.Admin("user", "add", "nobody@example.test");
         dovecot.Admin("acl delete", Ann, "INBOX", $"user={Bob}");
@@ -58,6 +60,13 @@ public sealed class AclImportTests : IDisposable
         Assert.DoesNotMatch("Share:|Share ended", Run());
 
         string Run(params string[] more) => Import(node, 0, [.. source, "--mailbox", Ann, .. more]);
+
+        string Verify()
+        {
+            string[] from = way == "maildir" ? ["--maildir", $"{_workplace.File("mail")}/%u"]
+                : ["--imap", .. source[2..]];
+            return AdminCommand.Try(node, ["move", "verify", Ann, .. from, "--cache", _workplace.File("cache")]).Output;
+        }
     }
 
     [Fact]

@@ -18,14 +18,13 @@ public sealed partial class VerificationTests
         .. Repository.CodeUnder("src/Admin/Uploads/"), "src/Storage/Stores/ImportMarkStore.cs",
     ];
 
-    /// <summary>Connections, decompression and rules for names and rights. None decides which mail exists.</summary>
+    /// <summary>Connections, decompression and the rules for names. None of them decides which mail exists.</summary>
     private static readonly string[] Allowed =
     [
         "SourceFault", "FolderFault", "NodeRetry.RunAsync", "ImapServer", "ImapAccount", "ImapPacing.IsTemporary",
         "account.AskAsync", "account.ReadAsync", "account.ReadMetadataAsync", "account.CopiesLabels", "account.Dispose",
         "ManageSieveSource.ReadAsync", "SourceScript", "MessageFile.Open", "SourceFolder.NameOf", "SourceFolder.UseOf",
-        "GmailLabels.NameOf", "GmailLabels.KeywordOf",
-        "Pop3UniqueIds", "UniqueIdFormat", "AclEntry", "AclTranslation", "DovecotAclFile.Parse", "account.ReadAclAsync",
+        "GmailLabels.NameOf", "GmailLabels.KeywordOf", "Pop3Connection",
     ];
 
     /// <summary>The files that start the verification or show its result.</summary>

@@ -216,7 +216,7 @@ internal sealed class ImportImapCommand
     }
 
     private ImapServer? Pop3ServerOf(ParseResult arguments) => arguments.GetValue(_pop3From) is not { } from ? null
-        : ImapServer.Parse(from, !arguments.GetValue(_insecure), Pop3UniqueIds.Port)
+        : ImapServer.Parse(from, !arguments.GetValue(_insecure), Pop3Connection.Port)
             ?? throw new CommandException(ExitCode.Usage, $"--pop3-from: {from} is neither HOST nor HOST:PORT.");
 
     private ImapServer? SieveServerOf(ParseResult arguments) => arguments.GetValue(_sieveFrom) is not { } from ? null

@@ -174,7 +174,7 @@ internal sealed class MoveSourceOptions
         {
             AllowsSameSource = arguments.GetValue(_sameSource),
         };
-        var verified = new VerifiedMaildirs(client, pattern, passes.NameOf, format);
+        var verified = new VerifiedMaildirs(client, pattern, passes.NameOf, arguments.GetRequiredValue(_uidlFormat));
         return new(Path.GetFullPath(pattern), () => passes, verified);
     }
 
@@ -191,7 +191,7 @@ internal sealed class MoveSourceOptions
         var passes = new ImapMoveSource(client, server, LoginOf, Connect)
         {
             AllowsSameSource = arguments.GetValue(_sameSource),
-            Pop3 = ServerOf(_pop3From, Pop3UniqueIds.Port),
+            Pop3 = ServerOf(_pop3From, Pop3Connection.Port),
             Sieve = ServerOf(_sieveFrom, ManageSieveSource.Port),
             MailboxesByLogin = ImapAccountList.MailboxesOf(listed.SelectMany(static same => same)),
         };

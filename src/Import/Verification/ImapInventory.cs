@@ -27,6 +27,9 @@ internal sealed class ImapInventory(ImapAccount account, Func<CancellationToken,
     /// <summary>Lists the POP3 unique-ids. If null, they are not compared.</summary>
     public Func<CancellationToken, Task<HashSet<string>>>? ListUniqueIds { get; init; }
 
+    /// <summary>The owner's login, or "owner*master". The owner's rights are not compared.</summary>
+    public required string Login { get; init; }
+
     public void Close() => account.Dispose();
 
     public async Task<Inventory> ListAsync(CancellationToken cancel)
@@ -167,12 +170,36 @@ internal sealed class ImapInventory(ImapAccount account, Func<CancellationToken,
         {
             try
             {
-                folder.Acl = await account.ReadAclAsync(folder.Path, cancel);
+                folder.Acl = await account.AskAsync(client => ReadAclAsync(client, folder.Path, cancel), cancel);
             }
             catch (FolderFault fault)
             {
                 inventory.AddLeftOut("rights", folder.Name, fault.Message);
             }
+        }
+    }
+
+    private async Task<List<ListedRights>?> ReadAclAsync(ImapClient client, string path, CancellationToken cancel)
+    {
+        if (!client.Capabilities.HasFlag(ImapCapabilities.Acl))
+        {
+            return null;
+        }
+
+        try
+        {
+            var folder = await client.GetFolderAsync(path, cancel);
+            var entries = await folder.GetAccessControlListAsync(cancel);
+            return
+            [
+                .. entries.Where(entry => entry.Name != Login && entry.Name != Login.Split('*')[0])
+                    .Select(static entry => ListedRights.OfImap(entry.Name, entry.Rights.ToString())),
+            ];
+        }
+        catch (Exception fault)
+            when (fault is ImapCommandException or FolderNotFoundException && !ImapPacing.IsTemporary(fault))
+        {
+            throw new FolderFault($"The old server refused GETACL: {fault.Message}");
         }
     }
 

@@ -1,5 +1,4 @@
 using MailCluster.Admin.Inventories;
-using MailCluster.Import.Acls;
 
 namespace MailCluster.Import.Verification;
 
@@ -86,7 +85,7 @@ internal sealed class InventoryFolder(string name, string path)
     public bool HasPop3Order { get; set; }
 
     /// <summary>Null if the source has no access control list for the folder.</summary>
-    public List<AclEntry>? Acl { get; set; }
+    public List<ListedRights>? Acl { get; set; }
 
     /// <summary>Null if the source does not record subscriptions.</summary>
     public bool? IsSubscribed { get; init; }

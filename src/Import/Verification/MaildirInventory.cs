@@ -2,14 +2,13 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using MailCluster.Admin.Exports;
 using MailCluster.Admin.Inventories;
-using MailCluster.Import.Acls;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 
 namespace MailCluster.Import.Verification;
 
 /// <summary>Reads a Maildir. It measures each file, because the sizes in file names can be wrong.</summary>
-internal sealed partial class MaildirInventory(string root, UniqueIdFormat format) : IInventoryReader
+internal sealed partial class MaildirInventory(string root, string uidlFormat) : IInventoryReader
 {
     /// <summary>The present files of a folder by their names without flags, once one of them was renamed.</summary>
     private (InventoryFolder? Folder, ILookup<string, string>? Files) _relisted;
@@ -69,18 +68,27 @@ internal sealed partial class MaildirInventory(string root, UniqueIdFormat forma
         }
     }
 
-    private static List<AclEntry>? ReadAcl(Inventory inventory, InventoryFolder folder)
+    private static List<ListedRights>? ReadAcl(Inventory inventory, InventoryFolder folder)
     {
-        try
+        if (!File.Exists(Path.Combine(folder.Path, "dovecot-acl")))
         {
-            return File.Exists(Path.Combine(folder.Path, "dovecot-acl"))
-                ? DovecotAclFile.Parse(string.Join('\n', Lines(inventory, folder.Path, "dovecot-acl"))) : null;
-        }
-        catch (FolderFault fault)
-        {
-            inventory.AddUnreadable("rights", folder.Name, fault.Message);
             return null;
         }
+
+        List<ListedRights> entries = [];
+        var lines = Lines(inventory, folder.Path, "dovecot-acl").Select(static line => line.Trim());
+        foreach (var line in lines.Where(static line => line is [not '#', ..]))
+        {
+            if (ListedRights.OfLine(line) is not { } entry)
+            {
+                inventory.AddUnreadable("rights", folder.Name, $"dovecot-acl has the invalid line \"{line}\".");
+                return null;
+            }
+
+            entries.Add(entry);
+        }
+
+        return entries;
     }
 
     /// <param name="fields">The UID and the further fields of a line of dovecot-uidlist.</param>
@@ -89,11 +97,27 @@ internal sealed partial class MaildirInventory(string root, UniqueIdFormat forma
         var guid = Array.Find(fields, static field => field is ['G', _, ..])?[1..];
         return Array.Find(fields, static field => field.StartsWith('P'))?[1..] switch
         {
-            null => format.Write(new(NumberOf(fields[0]), null, null, guid), uidValidity, file),
+            null => UidlVariable().Replace(uidlFormat, Expand),
             "" => file,
             var saved => saved,
         };
+
+        string Expand(Match variable)
+        {
+            var style = (variable.Groups["hex"].Success ? "x" : "d") + variable.Groups["width"].Value;
+            return variable.Value[^1] switch
+            {
+                'u' => NumberOf(fields[0]).ToString(style, CultureInfo.InvariantCulture),
+                'v' => uidValidity.ToString(style, CultureInfo.InvariantCulture),
+                'f' => file,
+                'g' => guid ?? file,
+                _ => "%",
+            };
+        }
     }
+
+    [GeneratedRegex("%(?<width>[0-9]*)(?<hex>X)?[uvfg%]")]
+    private static partial Regex UidlVariable();
 
     private IEnumerable<InventoryMessage> MessagesOf(
         InventoryFolder folder, List<FileInfo> files, string[] uidList, MaildirFlags flags)

@@ -1,7 +1,6 @@
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Moves;
 using MailCluster.Admin.Shares;
-using MailCluster.Import.Acls;
 using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Import.Verification;
@@ -28,18 +27,23 @@ internal sealed class RightsComparison(
         List<Difference> found = [];
         foreach (var (folder, target) in targets.Where(static pair => pair.Key.Acl is not null))
         {
-            var isExact = true;
-            var theirs = new AclTranslation(address, mailboxesByLogin).Translate(folder.Acl!, _ => isExact = false);
+            var entries = folder.Acl!.Select(WithNameHere)
+                .Where(entry => !entry.IsOwner && !entry.Name.Equals(address, StringComparison.OrdinalIgnoreCase))
+                .ToList();
+            var theirs = entries.Where(static entry => !entry.Denies).ToLookup(static entry => entry.Name);
             var ours = shares[target.Name].ToLookup(static share => share.Grantee.ToLowerInvariant(), RightsOf);
-            foreach (var grantee in theirs.Keys.Union(ours.Select(static same => same.Key)))
+            foreach (var grantee in theirs.Select(same => same.Key).Union(ours.Select(same => same.Key)))
             {
-                var there = theirs.GetValueOrDefault(grantee);
+                var denied = Sum(entries.Where(each => each.Denies && each.Name == grantee), each => each.Rights);
+                var there = Sum(theirs[grantee], static grant => grant.Rights) & ~denied;
                 var here = ours[grantee].FirstOrDefault();
                 if (there == here)
                 {
                     continue;
                 }
 
+                var certain = Sum(
+                    theirs[grantee], grant => grant.Rights & ~Sum(entries, other => other.MayTakeFrom(grant)));
                 var exists = here != AccessRights.None || await ExistsAsync(grantee, cancel);
                 var detail =
                     $"They are ({RightsText.Format(there)}) at the source and ({RightsText.Format(here)}) here.";
@@ -49,7 +53,7 @@ internal sealed class RightsComparison(
                     {
                         false => "The tenant has no such user or group.",
                         _ when sources[target] > 1 && there.HasFlag(here) => "Several folders were put together.",
-                        _ when !isExact && here.HasFlag(there) => "The import has reduced the source's list.",
+                        _ when there.HasFlag(here) && here.HasFlag(certain) => "Another entry may restrict them there.",
                         _ => rules.ByUser,
                     },
                 });
@@ -61,6 +65,20 @@ internal sealed class RightsComparison(
 
     private static AccessRights RightsOf(ShareView share) =>
         RightsText.TryParse(share.Rights, out var rights) ? rights : AccessRights.None;
+
+    private static AccessRights Sum(IEnumerable<ListedRights> entries, Func<ListedRights, AccessRights> rightsOf) =>
+        entries.Aggregate(AccessRights.None, (sum, entry) => sum | rightsOf(entry));
+
+    private ListedRights WithNameHere(ListedRights entry)
+    {
+        var name = entry.IsUser ? mailboxesByLogin.GetValueOrDefault(entry.Name, entry.Name) : entry.Name;
+        if (entry.IsUser && !name.Contains('@', StringComparison.Ordinal))
+        {
+            name += address[address.LastIndexOf('@')..];
+        }
+
+        return entry with { Name = name.ToLowerInvariant() };
+    }
 
     private async Task<bool> ExistsAsync(string grantee, CancellationToken cancel)
     {

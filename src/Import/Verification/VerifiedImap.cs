@@ -20,7 +20,8 @@ internal sealed class VerifiedImap(
             connect(user, password),
             sieve is null ? null : cancel => ManageSieveSource.ReadAsync(sieve, user, password, cancel))
         {
-            ListUniqueIds = Pop3 is null ? null : new Pop3UniqueIds(Pop3, user, password).ListAsync,
+            Login = user,
+            ListUniqueIds = Pop3 is null ? null : new Pop3Connection(Pop3, user, password).ListIdsAsync,
         };
     }
 

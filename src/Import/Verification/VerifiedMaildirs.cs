@@ -8,9 +8,9 @@ namespace MailCluster.Import.Verification;
 /// <summary>The Maildirs that a path with %u, %n and %d names.</summary>
 /// <param name="pathOf">Returns the path for an address.</param>
 internal sealed partial class VerifiedMaildirs(
-    AdminClient client, string pattern, Func<string, string> pathOf, UniqueIdFormat format) : IVerifiedSource
+    AdminClient client, string pattern, Func<string, string> pathOf, string uidlFormat) : IVerifiedSource
 {
-    public IInventoryReader Open(string address) => new MaildirInventory(pathOf(address), format);
+    public IInventoryReader Open(string address) => new MaildirInventory(pathOf(address), uidlFormat);
 
     public async Task<List<Difference>> CompareUsersAsync(MoveScope scope, CancellationToken cancel)
     {

@@ -311,6 +311,21 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
         await FinishAsync();
     }
 
+    [Theory]
+    [InlineData("user=bob lr\n-user=gone r\n")]
+    [InlineData("user=bob lrw\n-user=bob w\n")]
+    [InlineData("# note\r\n\"user=bob\" l :read\r\nowner lrwa\r\n")]
+    [InlineData("anyone lrs\nuser=bob lr\n")]
+    public async Task Other_rights_are_not_explained_if_they_exceed_those_of_the_source(string acl)
+    {
+        Write("dovecot-acl", "user=bob lrw\n");
+        await HoldAndRunAsync();
+        Write("dovecot-acl", acl);
+
+        Assert.Contains($"different rights INBOX, bob@{_domain}", await VerifyAsync());
+        await FinishAsync();
+    }
+
     [Fact]
     public async Task A_special_use_that_the_source_declares_later_is_reported_and_corrected()
     {
