@@ -34,6 +34,10 @@ internal static class ImportedLogins
             _ => ImportedLogin.LockedInFile,
         };
 
+    /// <summary>Returns the flag which says that an import has set this party's suspension.</summary>
+    public static ImportedLogin SuspensionOf(Party party) =>
+        OfNewUser(party) & (ImportedLogin.HostSuspension | ImportedLogin.TenantSuspension);
+
     /// <summary>Follows a lock that has changed in the file. It lifts only a suspension that an import set.</summary>
     public static (ImportedLogin Record, Party Holders) FollowLock(ImportedLogin record, Party holders, bool isLocked)
     {

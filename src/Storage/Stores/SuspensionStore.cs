@@ -42,6 +42,10 @@ internal sealed class SuspensionStore(ISqlEngine engine)
         "UPDATE account SET suspended = $2, suspended_by_host = $3, directory_suspended = $4, suspended_by = $5, "
         + "credential_version = credential_version + 1 WHERE id = $1";
 
+    /// <summary>A suspension that an administrator has repeated is no longer the import's to lift.</summary>
+    private const string TakeOverFromImport =
+        "UPDATE account SET imported_login = imported_login - $2 WHERE id = $1 AND (imported_login & $2) <> 0";
+
     public static Party Read(ISqlRow row, int first) =>
         HoldersOf((Party)row.Number(first + 2), isSuspended: row.Number(first + 1) != 0, isLocal: row.IsNull(first));
 
@@ -111,6 +115,12 @@ internal sealed class SuspensionStore(ISqlEngine engine)
                         session, change, "id = $1 AND tenant = $2", user.Id.Value, user.Tenant.Value)
                     .ConfigureAwait(false)).GetValueOrDefault(user.Id.Value);
                 done?.Describe(audit);
+                if (done is { IsChange: false })
+                {
+                    var repeated = ImportedLogins.SuspensionOf(change(Party.None));
+                    _ = await session.RunAsync(TakeOverFromImport, user.Id.Value, (int)repeated).ConfigureAwait(false);
+                }
+
                 return done;
             },
             done => done is { IsChange: true } ? ChangeNotice.Of(user) : default, cancellationToken);

@@ -70,6 +70,17 @@ public abstract class MovingLoginSuite(ManagedNode node)
     }
 
     [Fact]
+    public async Task An_imported_suspension_that_was_repeated_here_stays()
+    {
+        await BeginAsync();
+        await ImportAsync(LineOf(First) + Lock, Update);
+        await node.OkAsync($"user suspend {Ann}");
+
+        Has("suspended here; that stays", await ImportAsync(LineOf(First), Update));
+        Assert.False(await LogsInAsync(First));
+    }
+
+    [Fact]
     public async Task A_lock_follows_the_file_until_it_is_changed_here()
     {
         await BeginAsync();
