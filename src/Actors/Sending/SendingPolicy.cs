@@ -77,6 +77,11 @@ internal sealed class SendingPolicy
         return rules with { Tenants = new(rules.Tenants) { [tenant] = SettingLines.Parse(values) } };
     }
 
+    /// <summary>Returns the rules for a domain and its tenant.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    public async ValueTask<SendingRules> OfDomainAsync(DomainRecord domain) =>
+        await WithDomainAsync(await GetAsync(domain.Tenant), domain.Name);
+
     /// <summary>Returns a user's own limits, or null if there are none.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask<IReadOnlyDictionary<string, string>?> OfUserAsync(AccountId user)
@@ -130,10 +135,9 @@ internal sealed class SendingPolicy
             rules = await GetAsync(tenant);
         }
 
-        if (rules.Pools.Count > 0 && domain.Length > 0
-            && await _directory.FindHostedAsync(domain, cancellationToken) is { Pools: { } pools } hosted)
+        if (rules.Pools.Count > 0 && domain.Length > 0)
         {
-            rules = rules with { Domains = new() { [domain] = new(hosted.Tenant, SettingLines.Parse(pools)) } };
+            rules = await WithDomainAsync(rules, domain);
         }
 
         // Nobody has asked for the mail to an SRS address to be forwarded, so nobody vouches for it.
@@ -189,6 +193,9 @@ internal sealed class SendingPolicy
             Dependency.Any(NoticeKind.Domain, Topics.Mail), Dependency.Any(NoticeKind.Domain, Topics.Limits),
         ];
     }
+
+    private async ValueTask<SendingRules> WithDomainAsync(SendingRules rules, string domain) =>
+        rules.With(await _directory.FindHostedAsync(domain, CancellationToken.None));
 
     private async Task RefreshAsync()
     {

@@ -1,5 +1,8 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Profiles;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Sending;
 
@@ -60,6 +63,18 @@ internal sealed record SendingRules
     /// <summary>Returns a limit for a remote domain, or 0 for no limit.</summary>
     public int OfDestination(SendingSetting setting, string destination) => setting
         .Resolve(OfConfiguration, OfHost, new(SendingLevel.Destination, FindDestination(setting, destination))).Number;
+
+    /// <summary>Adds the pools of a domain, which <see cref="PoolOf"/> needs.</summary>
+    public SendingRules With(DomainRecord? domain)
+    {
+        if (domain?.Pools is not { } pools)
+        {
+            return this;
+        }
+
+        var values = new DomainValues(domain.Tenant, SettingLines.Parse(pools));
+        return this with { Domains = new() { [DomainName.ToAscii(domain.Name)] = values } };
+    }
 
     /// <summary>Returns the pool for a tenant's mail, or null for the node's default address.</summary>
     /// <param name="domain">The sending or forwarding domain, with A-labels. Another tenant's is ignored.</param>

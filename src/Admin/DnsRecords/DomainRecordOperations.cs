@@ -34,7 +34,7 @@ internal sealed class DomainRecordOperations(
             }
 
             var chosen = await settings.FindAsync(owned.Name, cancellationToken);
-            var senders = hosts.WithPoolsOf(owned.Name, owned.Tenant, await sending.GetAsync(owned.Tenant));
+            var senders = hosts.WithPoolsOf(owned.Name, owned.Tenant, await sending.OfDomainAsync(owned));
             var found = await records.CheckAsync(
                 domain, senders with { StsId = endpoints.StsPolicyOf(chosen.MtaStsMode).Id },
                 chosen.ToPublish(await store.ListAsync(domain, cancellationToken)), cancellationToken);
