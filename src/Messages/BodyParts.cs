@@ -22,6 +22,10 @@ internal sealed class BodyParts
     /// <summary>The message has a picture, video or recording that is not a decoration of its HTML.</summary>
     public bool HasPhoto { get; private set; }
 
+    /// <summary>The answer is stored only in an outline that is cached without its parts.</summary>
+    public static bool ContainsPhoto(MessageOutline outline) =>
+        outline.Root is { } root ? new BodyParts(root, attachesPhotos: false).HasPhoto : outline.HasPhoto;
+
     /// <summary>The parts to show if plain text is preferred.</summary>
     public List<OutlinePart> Text { get; } = [];
 

@@ -37,14 +37,7 @@ internal static class CachedForm
             structure.Extended.ToByteArray(), structure.Plain.ToByteArray(), Part(structure.Root), structure.Preview);
     });
 
-    public static MessageOutline? Outline(byte[] octets) => Read(octets, static octets =>
-    {
-        var outline = MessageOutline.Parser.ParseFrom(octets);
-
-        // Entries of 0.8.0 lack the field.
-        outline.HasPhoto |= outline.Root is { } root && new BodyParts(root, attachesPhotos: false).HasPhoto;
-        return outline;
-    });
+    public static MessageOutline? Outline(byte[] octets) => Read(octets, MessageOutline.Parser.ParseFrom);
 
     private static T? Read<T>(byte[] octets, Func<byte[], T> read)
         where T : class

@@ -145,8 +145,12 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
 
         var outline = await OutlineReader.ReadAsync(text).ConfigureAwait(false);
         var octets = outline.CalculateSize();
-        var kept = octets <= OctetsMax ? outline
-            : new() { Preview = outline.Preview, HasAttachment = outline.HasAttachment, HasPhoto = outline.HasPhoto };
+        var kept = octets <= OctetsMax ? outline : new()
+        {
+            Preview = outline.Preview,
+            HasAttachment = outline.HasAttachment,
+            HasPhoto = BodyParts.ContainsPhoto(outline),
+        };
         _outlines.Set(message.Body, kept);
         writer.Keep(new(message.Body, CachedText.Outline, CachedForm.Of(kept)));
         if (octets is > OctetsMax and <= LongOctetsMax)

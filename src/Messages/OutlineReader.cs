@@ -48,9 +48,7 @@ internal sealed class OutlineReader
                 ? (await decoder.MeasureAsync(text).ConfigureAwait(false)).Length : part.End - part.Text;
         }
 
-        var parts = new BodyParts(outline.Root, attachesPhotos: false);
-        outline.HasAttachment = parts.HasAttachment;
-        outline.HasPhoto = parts.HasPhoto;
+        outline.HasAttachment = new BodyParts(outline.Root, attachesPhotos: false).HasAttachment;
         return outline;
     }
 

@@ -33,7 +33,8 @@ internal sealed record EmailContent(MessageText Text, HeaderReader? Header, Mess
             ? new(text, new(HeaderText.Shorten(header), await CharsetHints.ReadForHeaderAsync(text, header)), outline)
             : null;
 
-    public bool HasAttachment(bool attachesPhotos) => Outline!.HasAttachment || (attachesPhotos && Outline.HasPhoto);
+    public bool HasAttachment(bool attachesPhotos) =>
+        Outline!.HasAttachment || (attachesPhotos && BodyParts.ContainsPhoto(Outline));
 }
 
 /// <summary>Reads what a call needs of stored messages: from memory, from the stored cache, or in batches.</summary>
