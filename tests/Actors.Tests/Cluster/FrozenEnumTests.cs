@@ -19,7 +19,7 @@ public sealed class FrozenEnumTests
         typeof(MessageTraits),
         "None=0 Binary=1 Utf8Header=2 Junk=4 SenderChecked=16 Scheduling=32 AuthorVerified=64 CalendarOnly=128 "
         + "LoopChecked=256 ArchiveCopy=512 SentCopy=1024 Scored=2048 Archived=4096 RequiresTls=8192")]
-    [InlineData(typeof(Shared.Learning.LessonKind), "None=0 Junk=1 NotJunk=2 Wanted=3 Kept=4")]
+    [InlineData(typeof(Shared.Learning.LessonKind), "None=0 Junk=1 NotJunk=2 Wanted=3 Kept=4 Retraction=5")]
     [InlineData(typeof(WriteImpact), "Delivery=0 Change=1 Removal=2")]
     [InlineData(typeof(Actors.Outbound.RecipientFate), "Taken=0 Deferred=1 Refused=2")]
     [InlineData(typeof(MessageAttributes), "None=0 Seen=1 Answered=2 Flagged=4 Deleted=8 Draft=16")]

@@ -97,6 +97,9 @@ public abstract class FeedbackNode(bool isCluster) : ManagedNode(isCluster, hasM
     {
         settings["Smtp:Bindings:0:SenderChecks"] = "Policy";
         settings["Smtp:Bindings:0:TarpitInterval"] = settings["Smtp:Bindings:1:TarpitInterval"] = "00:00:00";
+
+        // All remote senders of these tests have the same IP address.
+        settings["Smtp:Bindings:0:MessageRateLimit"] = "10000";
         settings["Smtp:Bindings:1:MessageRateLimit"] = "1000";
         settings["Web:Bindings:0:ForwardedHeadersFrom:0"] = "127.0.0.1";
         settings["Junk:Classifier:Enabled"] = settings["Junk:KnownCorrespondents"] = "true";

@@ -7,16 +7,14 @@ using static MailCluster.Frontend.Tests.Import.TenantMove;
 
 namespace MailCluster.Frontend.Tests.Import;
 
-[Collection(nameof(SqliteNode))]
-public sealed class SqliteMovingLoginTests(SqliteNode node) : MovingLoginSuite(node);
+public sealed class SqliteMovingLoginTests(SqliteNode node) : MovingLoginSuite(node), IClassFixture<SqliteNode>;
 
-[Collection(nameof(PostgresNode))]
-public sealed class PostgresMovingLoginTests(PostgresNode node) : MovingLoginSuite(node);
+public sealed class PostgresMovingLoginTests(PostgresNode node) : MovingLoginSuite(node), IClassFixture<PostgresNode>;
 
-[Collection(nameof(TwoClusters))]
-public sealed class SealedMovingLoginTests(TwoClusters clusters) : MovingLoginSuite(clusters.Sqlite);
+public sealed class SealedMovingLoginTests(EncryptedNode node) : MovingLoginSuite(node), IClassFixture<EncryptedNode>;
 
 /// <summary>Imports a passwd-file again while its users are moving.</summary>
+/// <remarks>Each class has its own node, because an imported hash turns SCRAM off for all users.</remarks>
 public abstract class MovingLoginSuite(ManagedNode node)
 {
     private const string First = "the first long secret";
