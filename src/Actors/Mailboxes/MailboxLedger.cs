@@ -256,8 +256,10 @@ internal sealed class MailboxLedger(
             return true;
         }
 
+        // The store would refuse a repeated creation, and with it the transaction that other mailboxes share.
+        var conflicts = isStale || _pending.AlreadyCreate(change.Value);
         var keywords = folders.Keywords;
-        var decision = isStale ? new(new(ChangeOutcome.Conflict) { FolderVersion = _latest.FolderVersion })
+        var decision = conflicts ? new(new(ChangeOutcome.Conflict) { FolderVersion = _latest.FolderVersion })
             : folders.Decide(change.Value, change.Bodies, now).WithReceipt(change.Key);
         if (decision.Operations.IsDefault)
         {
@@ -287,6 +289,7 @@ internal sealed class MailboxLedger(
             Reply = new MailboxProtocol.Changed(decision.Reply),
             Then = decision.Then,
             MayConflict = !decision.IsCertain,
+            Creation = decision.Operations.IsEmpty ? null : change.Value as MailboxChange.CreateFolders,
             Impact = decision.Operations.IsEmpty ? default : LatestWrites.ImpactOf(change.Value),
         };
         if (Contribute(write, decision.Operations.AsSpan()))

@@ -26,6 +26,13 @@ internal sealed class PendingWrites
     public bool Violate(ChangeCondition condition) => _writes.Exists(
         write => write?.Event?.ModSeq.Value > condition.Since.Value && write.Impact >= condition.Impact);
 
+    /// <summary>
+    /// Returns whether a pending write creates exactly the folders that the change would. That happens when several
+    /// connections of a new user log in during one slow commit.
+    /// </summary>
+    public bool AlreadyCreate(MailboxChange change) => change is MailboxChange.CreateFolders create
+        && _writes.Exists(write => write?.Creation?.Folders.SequenceEqual(create.Folders) == true);
+
     /// <summary>Returns null if no delivery and no IMAP change of messages is pending.</summary>
     public PendingWrite? LastDeliveryOrChange() => _writes.FindLast(static write => write
         is { Event: MailboxEvent.MessageAdded }
@@ -130,6 +137,9 @@ internal sealed class PendingWrite(CommitUnit unit, MailboxEvent? @event, IActor
 
     /// <summary>True for a delivery whose folders a filter has chosen.</summary>
     public bool IsFiled { get; init; }
+
+    /// <summary>The change, if the write creates folders and does nothing else.</summary>
+    public MailboxChange.CreateFolders? Creation { get; init; }
 
     /// <summary>The reply to send after the commit.</summary>
     public object Reply { get; init; } = MailboxProtocol.Removed.Yes;

@@ -248,22 +248,12 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
     }
 
     /// <summary>Returns the write batches that are known to need a locked row. After an error, none is known.</summary>
-    public async Task<HashSet<CommitUnit>> FindLockedAsync(IReadOnlyList<CommitUnit> units)
-    {
-        try
-        {
-            return _connection is null ? [] : await LockProbe.FindAsync(_connection, units).ConfigureAwait(false);
-        }
-        catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
-        {
-            if (_connection!.FullState != ConnectionState.Open)
-            {
-                await CloseAsync().ConfigureAwait(false);
-            }
+    public Task<HashSet<CommitUnit>> FindLockedAsync(IReadOnlyList<CommitUnit> units) =>
+        ProbeAsync(open => LockProbe.FindAsync(open, units));
 
-            return [];
-        }
-    }
+    /// <summary>Returns the write batches that are known to repeat a commit. After an error, none is known.</summary>
+    public Task<Dictionary<CommitUnit, string>> FindRepeatsAsync(IReadOnlyList<CommitUnit> units) =>
+        ProbeAsync(open => RepeatProbe.FindAsync(open, units));
 
     public async Task CloseAsync()
     {
@@ -278,6 +268,30 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
     {
         await CloseAsync().ConfigureAwait(false);
         _statements?.Dispose();
+    }
+
+    /// <summary>Returns an empty result if the connection is closed or the query fails.</summary>
+    private async Task<T> ProbeAsync<T>(Func<NpgsqlConnection, Task<T>> probe)
+        where T : new()
+    {
+        if (_connection is not { } open)
+        {
+            return new T();
+        }
+
+        try
+        {
+            return await probe(open).ConfigureAwait(false);
+        }
+        catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
+        {
+            if (open.FullState != ConnectionState.Open)
+            {
+                await CloseAsync().ConfigureAwait(false);
+            }
+
+            return new T();
+        }
     }
 
     /// <summary>

@@ -282,7 +282,7 @@ internal sealed class LaneWriter(
                     Committed(units);
                     return;
                 case CommitAttempt.Refused refused:
-                    await BisectAsync(units, refused.Reason).ConfigureAwait(false);
+                    await SeparateAsync(units, refused.Reason).ConfigureAwait(false);
                     return;
                 case CommitAttempt.ShardsLost lost:
                     units = FailLost(units, lost.Shards);
@@ -439,20 +439,48 @@ internal sealed class LaneWriter(
         }
     }
 
-    // Invalid write batches are rare, so a refused transaction is bisected until the offending write batch is found.
-    private async Task BisectAsync(IReadOnlyList<CommitUnit> units, string reason)
+    /// <summary>
+    /// Refuses the write batches that have caused the refusal of their transaction, and commits the others. One query
+    /// finds those that repeat a commit. Other causes are rare, so the transaction is bisected to find them.
+    /// </summary>
+    private async Task SeparateAsync(IReadOnlyList<CommitUnit> units, string reason)
     {
+        if (units.Count == 0)
+        {
+            return;
+        }
+
         if (units.Count == 1)
         {
             Refuse(units[0], reason);
             return;
         }
 
-        if (units.Count > 1)
+        var repeats = await connection.FindRepeatsAsync(units).ConfigureAwait(false);
+        if (repeats.Count == 0)
         {
             var (first, second) = PostponedWrites.Split(units, reason);
             await WriteAsync(first).ConfigureAwait(false);
             await WriteAsync(second).ConfigureAwait(false);
+            return;
+        }
+
+        List<CommitUnit> others = [];
+        foreach (var unit in units)
+        {
+            if (repeats.TryGetValue(unit, out var ownReason))
+            {
+                Refuse(unit, ownReason);
+            }
+            else
+            {
+                others.Add(unit);
+            }
+        }
+
+        if (others.Count > 0)
+        {
+            await WriteAsync(others).ConfigureAwait(false);
         }
     }
 
