@@ -101,6 +101,29 @@ public abstract partial class ClassifierSuite
         Assert.Equal("INBOX 0", await ReceiveAsync(sender, Ann, $"{Daemon}\n{reference}{Offer}\nkim@{_far}"));
     }
 
+    [Theory]
+    [Trait("Tier", "full")]
+    [InlineData("Message-ID: &lt;1@a&gt;<br>")]
+    [InlineData("<b>Message-ID:</b> &lt;1@a&gt;")]
+    public async Task Bounce_that_quotes_the_message_id_in_html_is_not_filed(string quote)
+    {
+        await SendOriginalAsync(Ann, $"kim@{_far} {Bob}");
+        var bounce = $"{Daemon}\nContent-Type: text/html\n\n{Offer}\n&lt;lee@{_far}&gt;\n{quote}";
+
+        Assert.Equal("INBOX 0", await ReceiveAsync("", Ann, bounce));
+    }
+
+    [Fact]
+    [Trait("Tier", "full")]
+    public async Task Bounce_that_calls_its_queue_id_a_message_id_is_matched_by_address()
+    {
+        await SendOriginalAsync(Ann, $"kim@{_far} {Bob}");
+        var bounce = $"{Daemon}\n\n{Offer}\nMessage-ID: 1tXyzA-0004Ab-2C\n";
+
+        Assert.Equal("INBOX 0", await ReceiveAsync("", Ann, $"{bounce}kim@{_far}"));
+        Assert.Matches("^Junk", await ReceiveAsync("", Ann, $"{bounce}lee@{_far}"));
+    }
+
     [Fact]
     [Trait("Tier", "full")]
     public async Task Answer_reaches_all_readers_of_an_alias_unless_it_fails_dmarc_or_comes_too_late()
