@@ -30,8 +30,11 @@ internal sealed partial record QuotedMail(
     /// <summary>This also limits how many guesses a forged bounce has.</summary>
     private const int AddressesMax = 10;
 
-    /// <summary>This also matches the end of Original-Message-ID (RFC 8098 §3.2.5).</summary>
-    [GeneratedRegex(@"(?i)Message-ID:\s{0,80}(<[^<>]{1,998}>|[^\s<>]{1,998})", RegexOptions.CultureInvariant)]
+    /// <summary>
+    /// This also matches the end of Original-Message-ID (RFC 8098 §3.2.5), and a field name in an HTML element.
+    /// </summary>
+    [GeneratedRegex(
+        @"(?i)Message-ID:(?:</\w{1,10}>)?\s{0,80}(<[^<>]{1,998}>|[^\s<>]{1,998})", RegexOptions.CultureInvariant)]
     private static partial Regex IdField { get; }
 
     [GeneratedRegex(@"<[^<>]{1,998}>|[^\s<>,]+")]
@@ -53,9 +56,10 @@ internal sealed partial record QuotedMail(
             var tree = await MimeTree.ReadAsync(new(bodies, message, beginning)).ConfigureAwait(false);
             var header = tree.Message.Headers;
             var answered = Id.Matches($"{header[HeaderId.References]} {header[HeaderId.InReplyTo]}")
-                .Select(static id => id.Value).Where(static id => id.AsSpan().ContainsAny('<', '@'));
+                .Select(static id => id.Value).Where(IsMessageId);
             var body = $"{header["X-Failed-Recipients"]}\n{BodyOf(tree, beginning)}";
-            var quoted = IdField.Matches(body).Select(static one => MessageIdText.FromInput(one.Groups[1].Value));
+            var quoted = IdField.Matches(body).Select(static one => one.Groups[1].Value).Where(IsMessageId)
+                .Select(MessageIdText.FromInput);
             var domains = Domain.Matches(body).Select(static one => one.Groups[1].Value.TrimEnd('.'));
             var addresses = Address.Matches(body).Select(static one => one.Groups[1].Value + one.Value.TrimEnd('.'));
             return new(
@@ -69,6 +73,9 @@ internal sealed partial record QuotedMail(
             return new([], [], [], []);
         }
     }
+
+    /// <summary>A bare word is a comment or a server's own queue id.</summary>
+    private static bool IsMessageId(string value) => value.AsSpan().ContainsAny('<', '@');
 
     /// <summary>Returns the decoded text of the parts that have a transfer encoding, and then the raw body.</summary>
     private static string BodyOf(MimeTree tree, byte[] octets)
@@ -89,6 +96,7 @@ internal sealed partial record QuotedMail(
             text.Append(Encoding.UTF8.GetString(octets.AsSpan(start)));
         }
 
-        return text.ToString();
+        // A bounce in HTML escapes the brackets of a Message-ID.
+        return text.Replace("&lt;", "<").Replace("&gt;", ">").ToString();
     }
 }
