@@ -85,6 +85,9 @@ public abstract partial class WriteSuite
     [Theory]
     [InlineData("Email/set", "'create':('d':('mailboxIds':('F1':true),'attachments':[('blobId':'U1')]))", true)]
     [InlineData("Email/set", "'ifInState':'old','create':('d':('mailboxIds':('F1':true)))", true)]
+    [InlineData("Email/set", "'accountId':'gone','create':('d':('mailboxIds':('F1':true)))", true)]
+    [InlineData("Email/set", "'#ifInState':(),'create':('d':('mailboxIds':('F1':true)))", true)]
+    [InlineData("Email/set", "'create':[('mailboxIds':('F1':true))]", true)]
     [InlineData("Email/import", "'emails':('d':('mailboxIds':('F1':true),'blobId':'U1'))", true)]
     [InlineData("Email/import", "'emails':('d':('mailboxIds':('F1':true),'blobId':'BLOB'))", false)]
     [InlineData("Email/set", "'create':('d':('mailboxIds':('F1':true)))", false)]
@@ -120,6 +123,20 @@ public abstract partial class WriteSuite
         Assert.Null(first["created"] ?? first["notCreated"] ?? second["destroyed"] ?? second["notDestroyed"]);
         Assert.Equal((string?)first["newState"], (string?)second["oldState"]);
         Assert.Equal([notCreated is null ? IdOf(second) : old], JmapClient.Texts(responses[2]![1]!["ids"]));
+    }
+
+    [Fact]
+    public async Task A_refused_save_in_two_calls_with_empty_arguments_keeps_the_draft()
+    {
+        using var ann = await nodes.NewUserAsync();
+        var old = IdOf(await SaveAsync(ann, "'subject':'a'"));
+        var refused = Draft("'colour':1");
+
+        await ann.SendAsync(
+            ("Email/set", Json($"'create':(),'update':(),'destroy':['{old}']")),
+            ("Email/set", Json($"'create':('d':{refused}),'update':(),'destroy':[]")));
+
+        Assert.Equal([old], await ListEmailsAsync(ann));
     }
 
     [Fact]
