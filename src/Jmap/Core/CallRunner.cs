@@ -20,7 +20,15 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
         {
             request.Aborted.ThrowIfCancellationRequested();
             var save = SplitSave.Join(calls.AsSpan(next));
-            await RunCallAsync(request, save ?? calls[next], responses);
+            var call = save ?? calls[next];
+            await RunCallAsync(request, call, responses);
+
+            // The call may have failed before its method could count the Emails.
+            if (responses[^1].Name == "error" && AddsEmails(call))
+            {
+                request.UnsavedEmails++;
+            }
+
             if (save is not null)
             {
                 responses.Insert(responses.Count - 1, SplitSave.TakeFirstResponse(responses[^1], calls[next].Id));
@@ -30,6 +38,13 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
 
         return responses;
     }
+
+    private static bool AddsEmails(Invocation call) => call.Name switch
+    {
+        "Email/set" => !call.Arguments["create"].IsNullOrEmpty() || call.Arguments.ContainsKey("#create"),
+        "Email/import" => true,
+        _ => false,
+    };
 
     private async ValueTask RunCallAsync(JmapRequest request, Invocation call, List<Invocation> responses)
     {

@@ -43,7 +43,7 @@ internal sealed class JmapRequest(
     /// <summary>The sizes of the <see cref="Blobs.DestroyedDrafts"/> whose parts the calls have named.</summary>
     public Dictionary<(MailboxId Account, BodyId Body), long> UsedDrafts => field ??= [];
 
-    /// <summary>The number of Emails that the calls were to compose or import, and have not stored.</summary>
+    /// <summary>Is above 0 if the calls were to compose or import an Email, and have not stored it.</summary>
     public int UnsavedEmails { get; set; }
 
     /// <summary>The bytes that the calls of Blob/copy have stored.</summary>

@@ -31,6 +31,9 @@ internal static partial class JsonValues
     /// <summary>Also accepts an empty array, which PHP writes for an empty map.</summary>
     public static JsonObject? AsMap(this JsonNode? node) => node is JsonArray { Count: 0 } ? [] : node as JsonObject;
 
+    public static bool IsNullOrEmpty(this JsonNode? node) =>
+        node is null or JsonObject { Count: 0 } or JsonArray { Count: 0 };
+
     public static string[]? AsTexts(this JsonNode? node) =>
         node is JsonArray array && array.Select(AsText).OfType<string>().ToArray() is var texts
         && texts.Length == array.Count ? texts : null;

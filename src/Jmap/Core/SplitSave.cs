@@ -40,7 +40,7 @@ internal static class SplitSave
     }
 
     private static JsonNode? OnlyArgument(Invocation call, string name) => call.Name == "Email/set"
-        && call.Arguments.All(one => one.Key == name || one.Key == "accountId" || one.Value is null)
+        && call.Arguments.All(one => one.Key == name || one.Key == "accountId" || one.Value.IsNullOrEmpty())
             ? call.Arguments[name] : null;
 
     private static bool IsDraft(JsonNode? email) => email.AsMap()?["keywords"].AsMap()?["$draft"].AsFlag() == true;
