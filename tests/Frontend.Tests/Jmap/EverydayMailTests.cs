@@ -47,6 +47,19 @@ public sealed class EverydayMailTests(SqliteIndexNode node)
     }
 
     [Fact]
+    public async Task A_picture_with_a_Content_ID_beside_the_HTML_is_listed_as_an_attachment()
+    {
+        using var box = await AddAsync(node);
+        var body = Multipart("alternative", "\nLook", "Content-Type: text/html\n\nLook");
+        var id = await box.Ann.StoreAsync(Multipart("mixed", body, Base64("image/png" + Embedded, [1])));
+
+        var email = await box.Ann.GetEmailAsync(id);
+
+        Assert.Equal("image/png", (string?)Assert.Single(email["attachments"]!.AsArray())!["type"]);
+        Assert.False((bool)email["hasAttachment"]!);
+    }
+
+    [Fact]
     public async Task An_Email_that_was_indexed_before_the_upgrade_was_finished_keeps_its_parts()
     {
         using var box = await AddAsync(node);
