@@ -64,14 +64,13 @@ internal sealed class BodyParts
         foreach (var (index, part) in parts.Index())
         {
             var (isPlain, isHtml, isMedia) = (part.Type == "text/plain", part.Type == "text/html", IsMedia(part));
-            var isPhoto = isMedia && IsPhoto(part, parent);
-            HasPhoto |= isPhoto;
+            HasPhoto |= isMedia && IsPhoto(part, parent);
             if (part.Number == 0)
             {
                 Divide(part.Parts, part.Type, isInAlternative || part.Type == alternative, text, html);
             }
             else if (part.Disposition == "attachment" || !(isPlain || isHtml || isMedia)
-                || (isPhoto && _attachesPhotos && text is not null && html is not null)
+                || (isMedia && _attachesPhotos && text is not null && html is not null)
                 || (index > 0 && (parent == "multipart/related" || (!isMedia && part.Name.Length > 0))))
             {
                 Attachments.Add(part);
