@@ -128,7 +128,9 @@ public sealed class EverydayMailTests(SqliteIndexNode node)
         using var box = await AddAsync(node);
         string[] emailIds = [await box.Ann.StoreAsync(message)];
         await box.Ann.StoreAsync("Subject: a\n\nfigures quarterly > figures, quarterly\nsales figures");
-        foreach (var text in (string[])["\"quarterly figures\"", "“quarterly  figures”"])
+        string[] phrases =
+            ["\"quarterly figures\"", "“quarterly  figures”", "”quarterly figures”", "«\u00A0quarterly figures »"];
+        foreach (var text in phrases)
         {
             var filter = new { text };
             Assert.Equal(emailIds, await box.QueryAsync(new { filter }));
