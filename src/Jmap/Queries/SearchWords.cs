@@ -13,8 +13,10 @@ internal static partial class SearchWords
             : match.Value is [_, .., '*'] ? match.Value[..^1] : match.Value)
         .Where(static word => word.Length > 0).Distinct();
 
-    /// <summary>The keyboards of phones write typographic quotes.</summary>
-    [GeneratedRegex(@"""(?<1>(?>\\.|[^""\\])*)""|'(?<1>(?>\\.|[^'\\])*)'|[“„«](?<1>[^“”„«»]*)[”“»]|\S+")]
+    /// <summary>The keyboards of phones write typographic quotes. French puts spaces inside them.</summary>
+    [GeneratedRegex(
+        @"""(?<1>(?>\\.|[^""\\])*)""|'(?<1>(?>\\.|[^'\\])*)'"
+        + @"|[“”„«](?>\s*)(?<1>(?>\s*[^\s“”„«»]+)*)\s*[”“»]|\S+")]
     private static partial Regex PhraseOrWord();
 
     [GeneratedRegex(@"\\(['""\\])")]
