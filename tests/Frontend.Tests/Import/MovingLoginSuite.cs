@@ -98,6 +98,17 @@ public abstract class MovingLoginSuite(ManagedNode node)
         Assert.False(await LogsInAsync(Second));
     }
 
+    [Fact]
+    public async Task A_table_without_a_status_column_ends_no_lock()
+    {
+        await BeginAsync();
+        await ImportAsync(LineOf(First) + Lock, Update);
+        var row = LineOf(Second).Replace(':', ',');
+
+        Has("1 changes", await ImportAsync($"address,password\n{row}", Update));
+        Has($"{Ann} is resumed", await ImportAsync($"address,password,active\n{row},1", Update));
+    }
+
     [Theory]
     [InlineData("ann:!$6$salt$hash", false)]
     [InlineData("ann:*", false)]
