@@ -12,7 +12,7 @@ internal sealed class LoginDecision
     /// <summary>Why nothing is carried for the user, or null.</summary>
     private readonly string? _obstacle;
 
-    public LoginDecision(StoredLogin login, ImportedUser listed, bool isPasswordLocked, bool updates)
+    public LoginDecision(StoredLogin login, ImportedUser listed, ListedLogin row, bool updates)
     {
         _login = login;
         _obstacle = (login.IsMoving, updates) switch
@@ -24,10 +24,13 @@ internal sealed class LoginDecision
         Change = new(login, login.Record, login.Holders, null);
         if (!login.HasPassword(listed.Keys, listed.ForeignHash))
         {
-            DecidePassword(listed, isPasswordLocked);
+            DecidePassword(listed, row.PasswordLocked);
         }
 
-        DecideLock(listed.Suspended);
+        if (row.Suspended is { } isLocked)
+        {
+            DecideLock(isLocked);
+        }
     }
 
     public LoginChange Change { get; private set; }

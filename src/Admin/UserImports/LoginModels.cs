@@ -7,7 +7,7 @@ internal sealed record ListedLogin(
     string Address,
     [property: Description("A hash, as Dovecot's {SCHEME}value or crypt(3)'s $…. Null if the list does not have it")]
     string? Password = null,
-    bool Suspended = false,
+    [property: Description("Null if the list does not say whether users are locked")] bool? Suspended = null,
     [property: Description("The list has a locked hash in place of the password")] bool PasswordLocked = false,
     [property: Description("The line in the source file")] int Line = 0);
 

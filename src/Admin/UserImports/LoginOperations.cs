@@ -74,7 +74,7 @@ internal sealed class LoginOperations(CallerDirectory lookup, MovingLoginStore s
 
             rows.Add(new(listed, new(
                 listed.Line, localPart, domain, (password as ForeignPassword.Keys)?.Value,
-                (password as ForeignPassword.Hash)?.Value.Text, listed.Suspended)));
+                (password as ForeignPassword.Hash)?.Value.Text, listed.Suspended == true)));
         }
 
         return null;
@@ -133,7 +133,7 @@ internal sealed class LoginOperations(CallerDirectory lookup, MovingLoginStore s
         }
 
         LoginDecision Decide(StoredLogin login) =>
-            new(login, rows[login.Folded].User, rows[login.Folded].Listed.PasswordLocked, list.Update);
+            new(login, rows[login.Folded].User, rows[login.Folded].Listed, list.Update);
 
         async Task<List<StoredLogin>> RunAsync(string[] names)
         {

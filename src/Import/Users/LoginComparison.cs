@@ -18,7 +18,8 @@ internal sealed class LoginComparison(AdminClient client, UserList list, LoginLi
         {
             var comparable = await HashWithStoredSaltsAsync(cancel);
             var users = hashed.Select(row => new ListedLogin(
-                row.Address, comparable.GetValueOrDefault(row.Address) ?? row.Password, row.Suspended,
+                row.Address, comparable.GetValueOrDefault(row.Address) ?? row.Password,
+                list.WithoutStatus.Contains(row.Line) ? null : row.Suspended,
                 row.Password is null && list.LockedPasswords.Contains(row.Line), row.Line));
             return await SendAsync(request with { Users = [.. users] }, cancel);
         }

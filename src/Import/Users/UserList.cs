@@ -27,6 +27,9 @@ internal sealed class UserList(string? defaultDomain)
     /// <summary>The lines whose password the old server has locked.</summary>
     public HashSet<int> LockedPasswords { get; } = [];
 
+    /// <summary>The lines of a table that has no column for a user's status.</summary>
+    public HashSet<int> WithoutStatus { get; } = [];
+
     /// <summary>The columns of the file that were ignored.</summary>
     public List<string> Unused { get; } = [];
 

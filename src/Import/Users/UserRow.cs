@@ -45,6 +45,10 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
                 Language = First(UserColumns.Language),
                 Recovery = First(UserColumns.Recovery),
             });
+            if (!HasStatus())
+            {
+                list.WithoutStatus.Add(list.LineOffset + line);
+            }
         }
 
         if (targets.Count > 0 && isDisabled)
@@ -123,6 +127,9 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
             line,
             domain < 0 ? name : $"{(IsSame(name, Value(domain)) ? "" : name)}@{Value(columns.Use(domain))}");
     }
+
+    private bool HasStatus() =>
+        columns.Find(AccountStatus.Columns).Length > 0 || (table.Separator == '|' && columns.Find(Flags).Length > 0);
 
     private bool IsDisabled(string address)
     {
