@@ -350,6 +350,27 @@ public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)
             await Store.Outbound.ListLateAsync(Queue.Domain, before, without, limit, Token);
     }
 
+    [Theory]
+    [InlineData(SpoolMarks.None)]
+    [InlineData(SpoolMarks.DelayTold)]
+    public async Task A_forward_that_waits_for_a_held_mailbox_is_late_only_after_it_was_due(SpoolMarks without)
+    {
+        var body = Store.Body("text");
+        var waiting = Row(Queue, body) with
+        {
+            Queued = Start.AddDays(-2), NextAttempt = Start.AddDays(3),
+            LastError = "the forwarding mailbox is being moved from another server (queue entry 1)",
+        };
+        var deferred = Row(Queue, body) with { Queued = Start.AddDays(-1), NextAttempt = Start.AddDays(3) };
+        await Store.CommitAsync(body, Insert(waiting), Insert(deferred));
+
+        Assert.Equal([deferred], await ListAsync(Start));
+        Assert.Equal([waiting, deferred], await ListAsync(Start.AddDays(4)));
+
+        async Task<IEnumerable<SpoolRow>> ListAsync(DateTimeOffset before) =>
+            await Store.Outbound.ListLateAsync(Queue.Domain, before, without, 10, Token);
+    }
+
     [Fact]
     public async Task A_policy_replaces_its_predecessor_and_the_oldest_is_evicted_at_the_limit()
     {
