@@ -19,7 +19,7 @@ internal sealed class WaitingForwards(
     /// <summary>The trait of a row for which others wait. It is not kept after delivery.</summary>
     public const MessageTraits Awaited = (MessageTraits)16384;
 
-    private const string Reason = "the forwarding mailbox is being moved from another server";
+    public const string Reason = "the forwarding mailbox is being moved from another server";
 
     /// <summary>The store lists 1,000 rows of a message. With more copies than this, no forward waits.</summary>
     private const int CopiesMax = 900;

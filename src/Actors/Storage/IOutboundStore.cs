@@ -39,7 +39,7 @@ public interface IOutboundStore
 
     /// <summary>
     /// Lists a domain's rows, across all tenants, that were accepted before the given time and lack the given mark, in
-    /// id order. Held and given-up rows are omitted.
+    /// id order. Held and given-up rows are omitted, and so are waiting forwards that were not due before that time.
     /// </summary>
     ValueTask<ImmutableArray<SpoolRow>> ListLateAsync(
         string domain, DateTimeOffset acceptedBefore, SpoolMarks without, int limit,

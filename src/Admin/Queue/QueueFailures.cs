@@ -1,3 +1,4 @@
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote;
 
@@ -39,5 +40,5 @@ internal sealed class QueueFailures(IOutboundStore store, IRouteFinder routes)
 
     private bool WaitsForDomain(SpoolRow row) =>
         row is { IsParked: false, Remote: { IsHeld: false, HasFailed: false } remote }
-        && !routes.HasOwnRoute(remote.Queue);
+        && !WaitingForwards.IsMarked(row) && !routes.HasOwnRoute(remote.Queue);
 }

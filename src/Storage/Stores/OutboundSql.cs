@@ -1,3 +1,5 @@
+using MailCluster.Actors.Delivery;
+
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
@@ -15,6 +17,10 @@ internal static class OutboundSql
 
     /// <summary>Matches outbound rows that are neither held nor given up.</summary>
     private const string Active = "NOT local AND (marks & 12) = 0 AND next_attempt < 253402300799999";
+
+    /// <summary>Matches rows that were accepted before $2. A waiting forward counts from the time it is due.</summary>
+    private const string Late =
+        $"queued < $2 AND (next_attempt + 0 < $2 OR coalesce(last_error, '') NOT LIKE '{WaitingForwards.Reason}%')";
 
     /// <summary>
     /// Lists at most $4 queues, starting at shard $1, domain $2 and tenant $3. A queue's first row in the index is the
@@ -59,12 +65,12 @@ internal static class OutboundSql
     /// <summary>Lists the rows of domain $1 in shard $5 that were accepted before $2 and lack the marks $3.</summary>
     public static readonly string ListLate =
         $"SELECT {SpoolColumns.Names} FROM spool WHERE " + Active
-        + " AND shard = $5 AND destination = $1 AND queued < $2 AND (marks & $3) = 0 ORDER BY queued, id LIMIT $4";
+        + $" AND shard = $5 AND destination = $1 AND {Late} AND (marks & $3) = 0 ORDER BY queued, id LIMIT $4";
 
     /// <summary>Like ListLate, but only rows without a delay warning so far. They have an index of their own.</summary>
     public static readonly string ListUntold =
         $"SELECT {SpoolColumns.Names} FROM spool WHERE NOT local AND (marks & 13) = 0 "
-        + "AND next_attempt < 253402300799999 AND destination = $1 AND queued < $2 AND (marks & $3) = 0 "
+        + $"AND next_attempt < 253402300799999 AND destination = $1 AND {Late} AND (marks & $3) = 0 "
         + "ORDER BY queued, id LIMIT $4";
 
     /// <summary>
