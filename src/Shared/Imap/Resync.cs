@@ -76,34 +76,43 @@ internal sealed record Resync(UidValidity UidValidity, ModSeq Since, SequenceSet
     public void SendChanges(ImapSession session, Action then)
     {
         var selection = session.Selection!;
-        if (Since.Value >= selection.View.HighestModSeq.Value)
+        if (Since.Value == selection.View.HighestModSeq.Value)
         {
             then();
             return;
         }
 
+        if (Since.Value > selection.View.HighestModSeq.Value)
+        {
+            // The client has this MODSEQ from the server that the folder was moved from, so anything may have changed.
+            Send(new RemovedUids(Uids: null), default);
+            return;
+        }
+
         session.Ask(
             new ImapEffect.FindRemoved(selection.View.Folder, Since),
-            removed =>
-            {
-                SendVanished(session, selection.View, removed, KnownUids);
-                var known = KnownUids is null ? null : new SearchKey.InSet(KnownUids, IsUid: true);
-                foreach (var index in selection.View.ChangedSince(Since))
-                {
-                    if (known?.Matches(selection.View, index, null) ?? true)
-                    {
-                        ImapResponses.Changed(session.Output, selection, index, withModSeq: true);
-                    }
-                }
-
-                then();
-            },
+            removed => Send(removed, Since),
             () =>
             {
                 // No mailbox is selected after a SELECT that fails (RFC 9051 §6.3.2).
                 session.Leave();
                 session.TryLater();
             });
+
+        void Send(RemovedUids gone, ModSeq after)
+        {
+            SendVanished(session, selection.View, gone, KnownUids);
+            var known = KnownUids is null ? null : new SearchKey.InSet(KnownUids, IsUid: true);
+            foreach (var index in selection.View.ChangedSince(after))
+            {
+                if (known?.Matches(selection.View, index, null) ?? true)
+                {
+                    ImapResponses.Changed(session.Output, selection, index, withModSeq: true);
+                }
+            }
+
+            then();
+        }
     }
 
     /// <summary>Sends VANISHED (EARLIER) (RFC 7162 §3.2.10).</summary>
