@@ -1,3 +1,5 @@
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Tests.Admin;
 using MailCluster.Frontend.Tests.RoundTrips;
@@ -114,6 +116,27 @@ public sealed partial class PostgresNoticeTests(TwoWarmNodes nodes) : IClassFixt
         Assert.InRange((await nodes.SendAsync(RowOf("POST users/{address}/rename"), world)).Status, 200, 299);
 
         await AssertNoticedAsync(world, () => shared.SetSharedAsync(ann, isShared: true, Token));
+    }
+
+    [Fact]
+    public async Task A_group_address_that_was_read_during_the_removal_of_its_group_is_not_kept()
+    {
+        var world = await nodes.AddTenantAsync(TwoWarmNodes.EveryFeature);
+        var cache = new ProfileCache(ProfileCache.DefaultBytes, ProfileCache.DefaultLifetime, TimeProvider.System);
+        var names = DirectoryTables.Names(cache, nodes.Changing.Node.Store.Directory);
+        var groups = nodes.Changing.Node.Services.GetRequiredService<GroupStore>();
+        var staff = (await groups.FindAsync(world.Id, "Staff", Token))!;
+        var name = new AddressName("staff", world.Fill("second.{domain}"));
+        var version = names.Version;
+        var alias = (await names.Read(name, Token)).Alias!;
+
+        nodes.Engine.Noticed += cache.Apply;
+        await groups.RemoveAsync(staff, Token);
+        nodes.Engine.Noticed -= cache.Apply;
+
+        // The first query of a read has found the alias, and the second one no longer finds its group.
+        names.Fill(name, new NameEntry(alias with { Group = null }, null), version);
+        Assert.False(names.TryGet(name, out _));
     }
 
     [Fact]
