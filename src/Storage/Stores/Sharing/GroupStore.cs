@@ -55,9 +55,20 @@ internal sealed class GroupStore(ISqlEngine engine, RuleRewriter? rules = null)
         (await engine.ChangeAsync<(GroupOutcome Outcome, ChangeNotice Notice)>(
             DirectoryScope.Of(group.Tenant),
             async session =>
-                await session.RunAsync("DELETE FROM user_group WHERE id = $1", group.Id).ConfigureAwait(false) == 0
-                    ? (GroupOutcome.NotFound, default)
-                    : (GroupOutcome.Done, await NoticeAsync(session, group.Tenant, null).ConfigureAwait(false)),
+            {
+                // A running read may find an address but not its group. That result depends only on the address.
+                foreach (var address in await AddressesAsync(session, group.Id).ConfigureAwait(false))
+                {
+                    DirectorySession.Announce(session, ChangeNotice.OfAddress(address.ToString()));
+                }
+
+                if (await session.RunAsync("DELETE FROM user_group WHERE id = $1", group.Id).ConfigureAwait(false) == 0)
+                {
+                    return (GroupOutcome.NotFound, default);
+                }
+
+                return (GroupOutcome.Done, await NoticeAsync(session, group.Tenant, null).ConfigureAwait(false));
+            },
             static result => result.Notice, cancellationToken).ConfigureAwait(false)).Outcome;
 
     /// <summary>Returns what the change of a group would return.</summary>
