@@ -224,7 +224,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
         }
     }
 
-    /// <summary>Returns the last held mailbox on the way to this user's targets, or 0.</summary>
+    /// <summary>Returns the mailbox for whose copy this user's targets wait, or 0.</summary>
     private MailboxId PassForwarder(AccountRecord? forwarder)
     {
         if (forwarder is null)
@@ -235,7 +235,10 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
         RecordWay(new(forwarder.Id.Mailbox));
         var isHeld = !forwarder.Allows(MailboxAction.Deliver);
         _passesHeld |= isHeld;
-        return isHeld ? forwarder.Id.Mailbox : _heldForwarder;
+
+        // A copy that waits for another user's hold may also go to the relay host, if its own user leaves meanwhile.
+        var hasWaitingCopy = isHeld || _heldForwarder != default;
+        return hasWaitingCopy ? forwarder.Id.Mailbox : default;
     }
 
     /// <summary>An alias is followed once, and once more if only the second way to it passes no held mailbox.</summary>
@@ -259,7 +262,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     /// </param>
     public readonly record struct Target(AddressName Name, SmtpPath Path, int Depth, bool IsItself, MailboxId? Owner)
     {
-        /// <summary>The last mailbox on the way here that a move holds, or 0.</summary>
+        /// <summary>The last forwarder on the way here whose own copy waits for a move, or 0.</summary>
         public MailboxId HeldForwarder { get; init; }
 
         public bool IsForRelayDomain { get; init; }

@@ -13,7 +13,7 @@ internal sealed record AliasResult(
     bool LeavesTenant, IReadOnlyDictionary<MailboxId, TenantId> Tenants, IReadOnlyDictionary<MailboxId, string> Tagged)
 {
     /// <summary>
-    /// The held mailbox whose forwarding leads to each target, or 0 if a way to it passes none. It is null unless the
+    /// The mailbox for whose copy each target waits, or 0 if a way to it passes no held mailbox. It is null unless the
     /// alias passes the forwarding of a held mailbox.
     /// </summary>
     public IReadOnlyDictionary<CopyTarget, MailboxId>? HeldForwarders { get; init; }

@@ -211,6 +211,31 @@ public sealed class MoveStateTests(TwoClusters clusters)
     }
 
     [Theory]
+    [InlineData(false, "1 1 1")]
+    [InlineData(true, "1 0 0")]
+    public async Task A_target_who_forwards_in_turn_does_so_only_on_the_server_that_delivers_the_copy(
+        bool hasLeft, string counts)
+    {
+        var d = await Old.AddTenantAsync(Old.NewName());
+        await Old.OkAsync($"user add cy@{d}");
+        await Old.OkAsync($"user forward ann@{d} bob@{d} --keep");
+        await Old.OkAsync($"user forward bob@{d} cy@{d} --keep");
+        await Old.OkAsync($"relay set {d} {FreePort.OnLoopback()}");
+        await Old.OkAsync($"move hold ann@{d}");
+        await DeliverAsync(Old, $"ann@{d}");
+        await WaitForQueueAsync(Old, d, rows => rows.Any(row => row.Attempts > 0));
+        if (hasLeft)
+        {
+            await Old.OkAsync($"move away bob@{d}");
+        }
+
+        await Old.OkAsync($"move finish ann@{d}");
+
+        await WaitForQueueAsync(Old, d, rows => rows.All(row => row.Remote is not null));
+        Assert.Equal(counts, await CountAsync(Old, d, "ann", "bob", "cy"));
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_waiting_forward_gets_its_whole_lifetime_after_the_hold(bool isPostgres)
