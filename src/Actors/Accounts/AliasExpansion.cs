@@ -107,7 +107,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
 
         // An alias that was first reached through a confined or locked user must still work for everybody else.
         var confined = forwarder is { MayForwardOutside: false } ? forwarder : null;
-        if (!TryBegin((name, (confined ?? locked)?.Id), held))
+        if (!TryBegin((name, (confined ?? locked)?.Id), ref held))
         {
             return;
         }
@@ -241,12 +241,16 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
         return hasWaitingCopy ? forwarder.Id.Mailbox : default;
     }
 
-    /// <summary>An alias is followed once, and once more if only the second way to it passes no held mailbox.</summary>
-    private bool TryBegin((AddressName, AccountId?) alias, MailboxId held)
+    /// <summary>An alias is followed once, and again only if another way changes what its targets wait for.</summary>
+    private bool TryBegin((AddressName, AccountId?) alias, ref MailboxId held)
     {
-        if (_followed.TryGetValue(alias, out var first) && (first == default || held != default))
+        if (_followed.TryGetValue(alias, out var first))
         {
-            return false;
+            held = WaitingForwards.MergeWays(_heldForwarders, first, held);
+            if (held == first)
+            {
+                return false;
+            }
         }
 
         _followed[alias] = held;

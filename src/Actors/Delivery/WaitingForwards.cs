@@ -28,13 +28,26 @@ internal sealed class WaitingForwards(
 
     public static bool IsMark(string? error) => error?.StartsWith(Reason, StringComparison.Ordinal) == true;
 
-    /// <summary>The first way to a target counts, so no copies wait for each other. A way with no hold wins.</summary>
     public static void AddWay(Dictionary<CopyTarget, MailboxId> ways, CopyTarget target, MailboxId heldForwarder)
     {
-        if (!ways.TryAdd(target, heldForwarder) && heldForwarder == default)
+        if (!ways.TryAdd(target, heldForwarder))
         {
-            ways[target] = default;
+            ways[target] = MergeWays(ways, ways[target], heldForwarder);
         }
+    }
+
+    /// <summary>
+    /// Returns the forwarder for which a target with two ways waits. A way with no hold wins. Otherwise it is the last
+    /// forwarder on both ways, or else that of the first way. So no copies wait for each other.
+    /// </summary>
+    public static MailboxId MergeWays(Dictionary<CopyTarget, MailboxId> ways, MailboxId first, MailboxId second)
+    {
+        if (first == default || second == default)
+        {
+            return default;
+        }
+
+        return WayBack(ways, first).Intersect(WayBack(ways, second)).FirstOrDefault(first);
     }
 
     public bool IsWaiting(SpoolRow row) => IsMarked(row) && row.NextAttempt > time.GetUtcNow();
@@ -92,6 +105,15 @@ internal sealed class WaitingForwards(
         if (row.Remote is not null)
         {
             yield return new StoreOperation.RestartLifetime(row.Id, time.GetUtcNow());
+        }
+    }
+
+    /// <summary>Lists a forwarder, the one for which it waits, and so on.</summary>
+    private static IEnumerable<MailboxId> WayBack(Dictionary<CopyTarget, MailboxId> ways, MailboxId last)
+    {
+        for (var forwarder = last; forwarder != default; forwarder = ways.GetValueOrDefault(new(forwarder)))
+        {
+            yield return forwarder;
         }
     }
 

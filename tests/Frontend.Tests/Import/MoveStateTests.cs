@@ -236,6 +236,32 @@ public sealed class MoveStateTests(TwoClusters clusters)
     }
 
     [Theory]
+    [InlineData("dan", "bob", "1 0 1 1")]
+    [InlineData("dan", "cy", "1 1 0 1")]
+    [InlineData("team", "bob", "1 0 1 1")]
+    public async Task The_common_target_of_two_forwarders_gets_its_copy_if_one_has_left(
+        string target, string leaver, string counts)
+    {
+        var d = await Old.AddTenantAsync(Old.NewName());
+        await Old.OkAsync($"user add cy@{d}");
+        await Old.OkAsync($"user add dan@{d}");
+        await Old.OkAsync($"user forward ann@{d} bob@{d} cy@{d} --keep");
+        await Old.OkAsync($"alias add team@{d} dan@{d}");
+        await Old.OkAsync($"user forward bob@{d} {target}@{d} --keep");
+        await Old.OkAsync($"user forward cy@{d} {target}@{d} --keep");
+        await Old.OkAsync($"relay set {d} {FreePort.OnLoopback()}");
+        await Old.OkAsync($"move hold ann@{d}");
+        await DeliverAsync(Old, $"ann@{d}");
+        await WaitForQueueAsync(Old, d, rows => rows.Any(row => row.Attempts > 0));
+        await Old.OkAsync($"move away {leaver}@{d}");
+
+        await Old.OkAsync($"move finish ann@{d}");
+
+        await WaitForQueueAsync(Old, d, rows => rows.All(row => row.Remote is not null));
+        Assert.Equal(counts, await CountAsync(Old, d, "ann", "bob", "cy", "dan"));
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_waiting_forward_gets_its_whole_lifetime_after_the_hold(bool isPostgres)
