@@ -281,32 +281,13 @@ internal sealed class MailboxLedger(
             decision = decision with { Operations = [] };
         }
 
-        _mayHaveFreedKeywords |= change.Value is MailboxChange.Remove or MailboxChange.DeleteFolder
-            or MailboxChange.Batch
-            or MailboxChange.SetFlags { Flags: { RemovesKeywords: true } or { KeywordsRemoved.IsEmpty: false } };
-        var write = new PendingWrite(new CommitUnit(1), decision.Event, asker)
+        if (!TryQueue(change.Value, decision, asker))
         {
-            Reply = new MailboxProtocol.Changed(decision.Reply),
-            Then = decision.Then,
-            MayConflict = !decision.IsCertain,
-            Creation = decision.Operations.IsEmpty ? null : change.Value as MailboxChange.CreateFolders,
-            Impact = decision.Operations.IsEmpty ? default : LatestWrites.ImpactOf(change.Value),
-        };
-        if (Contribute(write, decision.Operations.AsSpan()))
-        {
-            if (decision.Event is not null)
-            {
-                state.Apply(decision.Event);
-            }
-
-            _latest = _latest.Queued(write);
-            NeedsReload |= decision.NeedsReload;
-            return true;
+            folders.Undo(keywords);
+            decision.Undone?.Invoke();
+            AnswerUnchanged(asker);
         }
 
-        folders.Undo(keywords);
-        decision.Undone?.Invoke();
-        AnswerUnchanged(asker);
         return true;
     }
 
@@ -430,6 +411,34 @@ internal sealed class MailboxLedger(
                 break;
         }
 
+        return true;
+    }
+
+    /// <summary>Returns false if the commit queue is full, or if this node no longer owns the mailbox.</summary>
+    private bool TryQueue(MailboxChange change, FolderDecision decision, IActorRef asker)
+    {
+        _mayHaveFreedKeywords |= change is MailboxChange.Remove or MailboxChange.DeleteFolder or MailboxChange.Batch
+            or MailboxChange.SetFlags { Flags: { RemovesKeywords: true } or { KeywordsRemoved.IsEmpty: false } };
+        var write = new PendingWrite(new CommitUnit(1), decision.Event, asker)
+        {
+            Reply = new MailboxProtocol.Changed(decision.Reply),
+            Then = decision.Then,
+            MayConflict = !decision.IsCertain,
+            Creation = decision.Operations.IsEmpty ? null : change as MailboxChange.CreateFolders,
+            Impact = decision.Operations.IsEmpty ? default : LatestWrites.ImpactOf(change),
+        };
+        if (!Contribute(write, decision.Operations.AsSpan()))
+        {
+            return false;
+        }
+
+        if (decision.Event is not null)
+        {
+            state.Apply(decision.Event);
+        }
+
+        _latest = _latest.Queued(write);
+        NeedsReload |= decision.NeedsReload;
         return true;
     }
 

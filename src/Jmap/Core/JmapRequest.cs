@@ -43,7 +43,7 @@ internal sealed class JmapRequest(
     /// <summary>The sizes of the <see cref="Blobs.DestroyedDrafts"/> whose parts the calls have named.</summary>
     public Dictionary<(MailboxId Account, BodyId Body), long> UsedDrafts => field ??= [];
 
-    /// <summary>Is above 0 if the calls were to compose or import an Email, and have not stored it.</summary>
+    /// <summary>The count is above 0 if a call has failed to store an Email that it composes or imports.</summary>
     public int UnsavedEmails { get; set; }
 
     /// <summary>The bytes that the calls of Blob/copy have stored.</summary>

@@ -456,7 +456,12 @@ internal sealed class LaneWriter(
             return;
         }
 
-        var repeats = await connection.FindRepeatsAsync(units).ConfigureAwait(false);
+        Dictionary<CommitUnit, string> repeats = [];
+        if (RepeatProbe.MayExplain(reason))
+        {
+            repeats = await connection.FindRepeatsAsync(units).ConfigureAwait(false);
+        }
+
         if (repeats.Count == 0)
         {
             var (first, second) = PostponedWrites.Split(units, reason);

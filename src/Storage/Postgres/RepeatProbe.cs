@@ -11,17 +11,23 @@ internal static class RepeatProbe
 {
     private const string BodyExists = "the body of a message has already been committed";
 
-    // Both results are positions in the arrays, counted from 1.
+    // Both results are positions in the arrays, counted from 1. The cached plan of a join could read all bodies.
     private const string Find = """
         SELECT
             ARRAY(SELECT u.position FROM unnest($1::bigint[]) WITH ORDINALITY AS u (id, position)
-                JOIN body b ON b.id = u.id),
+                WHERE (SELECT true FROM body b WHERE b.id = u.id)),
             ARRAY(SELECT u.position
                 FROM unnest($2::bigint[], $3::int[], $4::bigint[])
                     WITH ORDINALITY AS u (incarnation, slot, sequence, position)
-                JOIN write_receipt r ON r.incarnation = u.incarnation AND r.slot = u.slot
-                WHERE r.sequence >= u.sequence)
+                WHERE u.sequence <= (SELECT r.sequence FROM write_receipt r
+                    WHERE r.incarnation = u.incarnation AND r.slot = u.slot))
         """;
+
+    /// <summary>
+    /// Returns false for the refusals that clients often provoke. Their statements run after those that would have
+    /// noticed a repeat.
+    /// </summary>
+    public static bool MayExplain(string reason) => reason is not (OutboundSql.OverLimit or FolderSql.FolderExists);
 
     /// <summary>Returns the write batches that can never commit, each with the reason for its refusal.</summary>
     public static async Task<Dictionary<CommitUnit, string>> FindAsync(

@@ -101,7 +101,7 @@ public abstract record MailboxChange
     /// <summary>Ends an import. New messages then get UIDs above any that the old server would assign.</summary>
     public sealed record EndImport(FolderId Folder) : MailboxChange;
 
-    /// <summary>Creates folders. A folder that already exists is not an error.</summary>
+    /// <summary>Creates folders. If one of them already exists, the change conflicts and creates none.</summary>
     public sealed record CreateFolders(ImmutableArray<NewFolder> Folders) : MailboxChange
     {
         /// <summary>Names to subscribe to in the same commit; see <see cref="MailboxChanged.HasSubscribed"/>.</summary>
