@@ -249,6 +249,7 @@ public sealed class PasswordVerifier : IDisposable
     internal static SaslIdentity Identity(AccountRecord account) =>
         new(account.Id, account.Tenant, account.Address)
         {
+            TenantName = account.TenantName,
             Password = account.PasswordStamp,
             SwitchedOff = account.SwitchedOff,
             IsClosed = account.IsClosed,

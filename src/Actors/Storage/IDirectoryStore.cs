@@ -62,6 +62,8 @@ public sealed record AccountRecord(
         Keys is { StoredKey.Length: >= sizeof(long) } keys
             ? BitConverter.ToInt64(keys.StoredKey.AsSpan()) : ForeignHash?.GetHashCode(StringComparison.Ordinal) ?? 0);
 
+    internal string TenantName { get; init; } = "";
+
     /// <summary>The user's full name, or null.</summary>
     internal string? DisplayName { get; init; }
 

@@ -102,6 +102,9 @@ public enum SaslPackage
 /// <summary>An authenticated user.</summary>
 public sealed record SaslIdentity(AccountId Account, TenantId Tenant, string Address)
 {
+    /// <summary>The tenant's name at the time of the login, for logs.</summary>
+    internal string TenantName { get; init; } = "";
+
     /// <summary>The switches that were off at the time of the login.</summary>
     internal UserSwitches SwitchedOff { get; init; }
 

@@ -44,7 +44,8 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
 
     public Task<DirectoryChange> RenameTenantAsync(TenantId tenant, string name, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(tenant) with { TenantNames = [name] }, ChangeNotice.Of(tenant, Topics.Jobs),
+            DirectoryScope.Of(tenant) with { TenantNames = [name] },
+            ChangeNotice.Of(tenant, Topics.Directory | Topics.Jobs),
             async session =>
                 await session.NumberAsync("SELECT id FROM tenant WHERE folded = $1", Folded.Tenant(name))
                     .ConfigureAwait(false) is { } other && other != tenant.Value

@@ -14,6 +14,7 @@ internal sealed class AccountFields(SqlFields fields)
     private readonly Func<ISqlRow, long> _domain = fields.Number("a.domain");
     private readonly Func<ISqlRow, string> _localPart = fields.Text("a.local_part");
     private readonly Func<ISqlRow, string> _domainName = fields.Text("d.name");
+    private readonly Func<ISqlRow, string> _tenantName = fields.Text("t.name");
     private readonly Func<ISqlRow, long> _permanentId = fields.Number("coalesce(a.permanent_id, a.id)");
 
     private readonly KeyFields _keys = new(fields);
@@ -68,6 +69,7 @@ internal sealed class AccountFields(SqlFields fields)
             new AccountId(_id(row)), new TenantId(_tenant(row)), new DomainId(_domain(row)), _localPart(row),
             SharedValues.Of(_domainName(row)), keys, _isSuspended(row), _credentialVersion(row))
         {
+            TenantName = SharedValues.Of(_tenantName(row)),
             HasSecondFactor = _hasSecondFactor(row),
             TenantRequiresSecondFactor = _requiresSecondFactor(row),
             DirectoryKey = directoryKey,
