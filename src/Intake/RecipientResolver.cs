@@ -2,6 +2,7 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Intake.Inspection;
 using MailCluster.Intake.JunkControl;
 using MailCluster.Messages;
@@ -52,9 +53,14 @@ internal sealed class RecipientResolver(
                 (neighbour, client.Sending!.ChangesTenant) = (user.Tenant, true);
             }
 
-            return !await policy.ConcernsAsync(to, local, isUntrusted, neighbour) ? verdict
-                : await policy.Recipients.CheckAsync(new(
-                    client.Checks ??= new(client.Endpoint.Address), helo, from, to, local, isUntrusted, neighbour));
+            if (!await policy.ConcernsAsync(to, local, isUntrusted, neighbour))
+            {
+                return verdict;
+            }
+
+            using var wait = CommandWaits.Begin(WaitKind.Filter);
+            return await policy.Recipients.CheckAsync(new(
+                client.Checks ??= new(client.Endpoint.Address), helo, from, to, local, isUntrusted, neighbour));
         }
         catch (StoreUnavailableException e)
         {

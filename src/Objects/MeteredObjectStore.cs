@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 
 namespace MailCluster.Objects;
 
@@ -43,6 +44,7 @@ internal sealed class MeteredObjectStore(IObjectStore inner, ObjectMetrics metri
 
     private async Task<T> MeasureAsync<T>(string operation, Func<Task<T>> send)
     {
+        using var wait = CommandWaits.Begin(WaitKind.ObjectStore);
         var since = time.GetTimestamp();
         try
         {

@@ -1,10 +1,12 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Shared.Cluster;
 using Microsoft.Extensions.Logging;
 
@@ -20,6 +22,7 @@ internal sealed class EntityRelay
     private readonly ConcurrentDictionary<Type, Action<EntityEnvelope>> _handlers = new();
     private readonly RelayOptions _options;
     private readonly OwnerWaits _waits;
+    private readonly NodePauses _pauses;
 
     public EntityRelay(
         ActorSystem system, IShardHomes owners, IClusterTransport transport, RelayOptions options, AskMetrics metrics,
@@ -27,6 +30,7 @@ internal sealed class EntityRelay
     {
         (System, Owners, Transport, _options, Metrics) = (system, owners, transport, options, metrics);
         Time = NodeSetup.Of(system).Time;
+        _pauses = NodeSetup.Of(system).Pauses;
         Log = log.CreateLogger("MailCluster.Cluster");
         Pending = new PendingRequests(options);
         _waits = new OwnerWaits(system, owners, options.WaitsMax);
@@ -119,6 +123,7 @@ internal sealed class EntityRelay
 
             Metrics.Waited();
             var pause = _options.PauseAfter(tries++, deadline - Time.GetElapsedTime(since));
+            using var wait = CommandWaits.Begin(to.KindOfWait(isLocal: false), TargetOf(hint));
             await _waits.UntilAsync(to.Shard, hint, pause);
         }
 
@@ -151,12 +156,14 @@ internal sealed class EntityRelay
         var question = new Question<TReply>(System);
         var owner = hint.Kind == HomeKind.There ? hint.Peer : default;
         var isLimitCheck = message is ILocallyCounted { MayCountLocally: true };
-        var number = Pending.TryAdd(new PendingRequest(question, to.Shard, owner, EntityWire.OctetsOf(message))
+        var pending = new PendingRequest(question, to.Shard, owner, EntityWire.OctetsOf(message))
         {
             Seen = hint,
             LimitCheckSince = isLimitCheck ? since : null,
             IsRepeatedAfterMove = isRepeatedAfterMove,
-        });
+        };
+        var number = Pending.TryAdd(pending);
+        var wait = CommandWaits.Begin(to.KindOfWait(isLocal: hint.Kind == HomeKind.Here), TargetOf(hint));
         AskFailure? why = null;
         try
         {
@@ -174,6 +181,7 @@ internal sealed class EntityRelay
                 Request = number,
                 Key = key,
                 Deadline = After(deadline),
+                TraceParent = wait.Span.ForWire(),
             };
             InlineDispatcher.TellAtOnce(region, envelope, ActorRefs.NoSender);
             if (isLimitCheck)
@@ -191,6 +199,7 @@ internal sealed class EntityRelay
         finally
         {
             Pending.Remove(number);
+            wait.End(pending.DatabaseTime);
             Metrics.Ended(message, hint.Kind == HomeKind.Here, Time.GetElapsedTime(since), why);
         }
     }
@@ -250,6 +259,34 @@ internal sealed class EntityRelay
         ? ActorRefs.Nobody
         : new ReplyRef(System, reply => Send(new NodeEnvelope(Owners.Self, requester, request, reply)));
 
+    /// <summary>
+    /// Like the other overload, for a request that an entity will handle. The reply says how long a mailbox has held
+    /// the request, so that the requester can tell a slow database from a slow node.
+    /// </summary>
+    /// <param name="traceParent">See <see cref="EntityEnvelope.TraceParent"/>.</param>
+    public IActorRef ReplyTo(NodePeer requester, ulong request, EntityAddress entity, string traceParent)
+    {
+        if (request == 0)
+        {
+            return ActorRefs.Nobody;
+        }
+
+        var arrived = Time.GetTimestamp();
+        var isMailbox = EntityAddress.KindOf(entity.Id) == EntityKind.Mailbox;
+        var name = isMailbox ? "mailbox request" : "limit request";
+        var span = traceParent.Length == 0
+            ? null
+            : MailSpans.Begin(name, MailSpans.FromWire(traceParent), ActivityKind.Server);
+        return new ReplyRef(System, reply =>
+        {
+            span.End();
+            var now = Time.GetTimestamp();
+            var held = Time.GetElapsedTime(arrived, now) - _pauses.Within(arrived, now);
+            var envelope = new NodeEnvelope(Owners.Self, requester, request, reply);
+            Send(isMailbox ? envelope with { DatabaseTime = held } : envelope);
+        });
+    }
+
     /// <summary>Returns the timestamp that lies this far in the future.</summary>
     public long After(TimeSpan time) => Time.GetTimestamp() + (long)(time.TotalSeconds * Time.TimestampFrequency);
 
@@ -265,9 +302,10 @@ internal sealed class EntityRelay
         {
             Dispatch(new EntityEnvelope(default, envelope.Message) { From = envelope.From });
         }
-        else
+        else if (Pending.Find(envelope.Request) is { } request)
         {
-            Pending.Find(envelope.Request)?.Asker.Answer(envelope.Message);
+            request.DatabaseTime = envelope.DatabaseTime;
+            request.Asker.Answer(envelope.Message);
         }
     }
 
@@ -291,6 +329,8 @@ internal sealed class EntityRelay
 
     /// <summary>Fails all requests, because the region has stopped with its actor system.</summary>
     public void RegionStopped() => Pending.Interrupt(static _ => true);
+
+    private static WaitTarget TargetOf(ShardHome hint) => new(Node: hint.Kind == HomeKind.There ? hint.Peer : default);
 
     /// <summary>
     /// Returns null if the region would send a message to an unreachable node, where it would be stuck for seconds.

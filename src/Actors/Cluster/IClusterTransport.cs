@@ -6,7 +6,11 @@ namespace MailCluster.Actors.Cluster;
 
 /// <summary>A reply or a notification for the <see cref="EntityRelay"/> of one node.</summary>
 /// <param name="Request">The number of the request that is answered, or 0 for a notification.</param>
-internal sealed record NodeEnvelope(NodePeer From, NodePeer To, ulong Request, object Message);
+internal sealed record NodeEnvelope(NodePeer From, NodePeer To, ulong Request, object Message)
+{
+    /// <summary>In a mailbox's reply, how long the request has waited for the database on the mailbox's node.</summary>
+    public TimeSpan DatabaseTime { get; init; }
+}
 
 /// <summary>
 /// What the <see cref="EntityRelay"/> needs of the cluster's actor system, which is replaced when the node loses its

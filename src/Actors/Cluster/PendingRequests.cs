@@ -20,6 +20,9 @@ internal sealed record PendingRequest(IActorRef Asker, ShardId Shard, NodePeer O
 
     /// <summary>See <see cref="HandOffs.OwnersChanged"/>, which clears it.</summary>
     public bool IsRepeatedAfterMove { get; set; }
+
+    /// <inheritdoc cref="NodeEnvelope.DatabaseTime"/>
+    public TimeSpan DatabaseTime { get; set; }
 }
 
 /// <summary>The requests of this node that have no reply yet. A number is never used twice in one process.</summary>

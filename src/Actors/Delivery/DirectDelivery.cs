@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using Microsoft.Extensions.Logging;
@@ -125,6 +126,7 @@ internal sealed class DirectDelivery(
     {
         var (own, copies) =
             command.Fields is null ? (command, []) : fields!.CopyAll(command, body.Head.Span, mailboxes);
+        using var wait = CommandWaits.Begin(WaitKind.Database);
         var delivery = new Deliver(region, mailboxes, body, own, copies);
         delivery.Begin();
         using var deadline = time.CreateTimer(

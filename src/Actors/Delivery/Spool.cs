@@ -5,6 +5,7 @@ using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
@@ -122,6 +123,7 @@ public sealed partial class Spool
 
         _notifications.Committed(ids, mailboxes, wait is not null);
         using var reminders = wait is null ? null : _notifications.StartReminders(ids, mailboxes);
+        using var owners = CommandWaits.Begin(WaitKind.Owner);
         var end = wait is null
             ? AcknowledgementEnd.NotWaited
             : await wait.UntilAsync(acknowledgementDelay - _time.GetElapsedTime(since), stopWaiting);

@@ -1,3 +1,5 @@
+using MailCluster.Actors.Timing;
+
 namespace MailCluster.Actors.Profiles;
 
 /// <param name="ReadAsync">Reads the value from the store, without caching it.</param>
@@ -87,7 +89,8 @@ internal sealed class ProfileTable<TKey, TValue> : IProfileTable
             }
         }
 
-        return new(read.Task.Value.WaitAsync(cancellationToken));
+        var shared = new ValueTask<TValue>(read.Task.Value.WaitAsync(cancellationToken));
+        return CommandWaits.TimeAsync(WaitKind.Database, shared);
     }
 
     /// <summary>Caches a value that the caller has read, for example together with others.</summary>

@@ -3,6 +3,7 @@ using Akka.Actor.Internal;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Event;
+using MailCluster.Actors.Timing;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Runtime;
@@ -69,6 +70,8 @@ public sealed class NodeSetup(TimeProvider time, ILoggerFactory loggers, ActorsM
     public ILoggerFactory Loggers { get; } = loggers;
 
     public ActorsMetrics Metrics { get; } = metrics;
+
+    internal NodePauses Pauses { get; } = new(time);
 
     /// <summary>
     /// True in a simulation, which must be deterministic and so must not depend on garbage collection. Default false.

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Akka.Actor;
 using MailCluster.Actors.Limits;
+using MailCluster.Actors.Timing;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 
@@ -45,6 +46,18 @@ internal readonly record struct EntityAddress(string Id, ShardId Shard)
         EntityKind.Source => ShardGroup.Of(LimitKey.OfEntityId(id).Shard),
         _ => new(int.Parse(id.AsSpan(ShardPrefix.Length), CultureInfo.InvariantCulture)),
     };
+
+    /// <summary>Returns what a request waits for. A mailbox holds a request only while it loads or commits.</summary>
+    /// <param name="isLocal">True if this node owns the entity.</param>
+    public WaitKind KindOfWait(bool isLocal)
+    {
+        if (KindOf(Id) == EntityKind.Source)
+        {
+            return WaitKind.Limits;
+        }
+
+        return isLocal ? WaitKind.Database : WaitKind.Owner;
+    }
 
     /// <summary>Returns whether this version knows the entity, and would place it in the same shard.</summary>
     public bool IsKnown() => Id.Length > 0 && KindOf(Id) switch

@@ -26,6 +26,9 @@ internal sealed record EntityEnvelope(EntityAddress To, object Message) : IRefus
     /// <summary>Is set for a write that may arrive more than once.</summary>
     public WriteKey? Key { get; init; }
 
+    /// <summary>The requester's span in W3C Trace Context format. It is empty if the request is not traced.</summary>
+    public string TraceParent { get; init; } = "";
+
     public bool IsExpired(TimeProvider time) => Deadline is { } deadline && time.GetTimestamp() >= deadline;
 
     public TimeSpan TimeLeft(TimeProvider time) =>

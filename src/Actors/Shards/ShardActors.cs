@@ -1,6 +1,7 @@
 using Akka.Actor;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Timing;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Shards;
@@ -71,7 +72,7 @@ public sealed class ShardActors(ActorSystem system)
         var question = new Question<TReply>(system);
         InlineDispatcher.TellAtOnce(
             Of(ShardGroup.Of(to.Shard)), new EntityEnvelope(to, message) { ReplyTo = question }, null);
-        return question.UntilAsync(deadline);
+        return CommandWaits.TimeAsync(to.KindOfWait(isLocal: true), question.UntilAsync(deadline));
     }
 
     /// <summary>Passes an envelope to this node's own shard actor.</summary>

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Timing;
 using MailCluster.Shared;
 
 namespace MailCluster.Actors.Sieve;
@@ -16,6 +17,7 @@ internal sealed class HeavyWork
 
     public async ValueTask<T> RunAsync<T>(Share share, Func<ValueTask<T>> work)
     {
+        using var wait = CommandWaits.Begin(WaitKind.Filter, new("sieve"));
         await EnterAsync(share);
         try
         {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Timing;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 
@@ -50,6 +51,7 @@ public sealed class CommitUnit
     private readonly List<ICommitParticipant> _participants;
     private readonly List<ShardEpoch> _guards = [];
     private readonly int _contributors;
+    private WaitScope _wait;
     private int _contributed;
     private bool _placed;
     private bool _refused;
@@ -168,6 +170,8 @@ public sealed class CommitUnit
                     _completion.SetResult(CommitOutcome.LaneFull);
                     return false;
                 }
+
+                _wait = CommandWaits.Begin(WaitKind.Database);
             }
 
             complete = ++_contributed == _contributors;
@@ -245,6 +249,7 @@ public sealed class CommitUnit
             participants = [.. _participants];
         }
 
+        _wait.Dispose();
         foreach (var participant in participants)
         {
             participant.Ended(this, outcome);

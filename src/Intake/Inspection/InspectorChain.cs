@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Intake.JunkControl;
 using MailCluster.Messages;
 using MailCluster.Remote.Dns;
@@ -97,6 +98,7 @@ internal sealed class InspectorChain(
     private async ValueTask<InspectionOutcome> RunAsync(
         ImmutableArray<IMessageInspector> inspectors, BodySpool body, ArrivedMessage message)
     {
+        using var wait = CommandWaits.Begin(WaitKind.Filter);
         using var deadline = new CancellationTokenSource(TimeMax, time);
         try
         {

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
 using Microsoft.Extensions.Logging;
@@ -57,6 +58,7 @@ internal sealed class RelayRecipients(
 
     private async Task<ProbeAnswer> ProbeAsync(Key key, QueueKey queue, string address, string helo)
     {
+        using var wait = CommandWaits.Begin(WaitKind.Filter, new("relay host"));
         var mine = new RunningProbe();
         if (_running.GetOrAdd(key, mine) is var running && running != mine)
         {

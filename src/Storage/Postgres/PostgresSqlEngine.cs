@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Storage.Secrets;
 using Npgsql;
 
@@ -79,6 +80,7 @@ internal sealed class PostgresSqlEngine(
         DirectoryScope scope, Func<ISqlSession, ValueTask<T>> change, Func<T, ChangeNotice> notice,
         CancellationToken cancellationToken)
     {
+        using var wait = CommandWaits.Begin(WaitKind.Database);
         Dictionary<string, (long Next, long End)> ids = [];
         var write = AuditScope.Join(DirectorySession.Wrap(change, notice, ids), time);
 

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Shared;
 using Npgsql;
 
@@ -101,6 +102,7 @@ internal sealed class ReadPool(
     {
         // A read inside this one must not wait for the share that this one holds.
         BulkReads.Suspend();
+        using var wait = CommandWaits.Begin(WaitKind.Database);
         return await _bulkOfTenant.RunAsync(
             tenant,
             async () =>
@@ -122,6 +124,7 @@ internal sealed class ReadPool(
         Func<LookupConnection, TState, CancellationToken, ValueTask<TResult>> read, TState state, bool isLookup,
         CancellationToken cancellationToken)
     {
+        using var wait = CommandWaits.Begin(WaitKind.Database);
         try
         {
             using var loan = await RentAsync(isLookup, cancellationToken).ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using System.Threading.Tasks.Sources;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Sqlite;
@@ -9,6 +10,9 @@ namespace MailCluster.Storage.Sqlite;
 /// </summary>
 internal abstract class ReadWork
 {
+    /// <summary>The wait of the command that has asked for the read.</summary>
+    public WaitScope Wait { get; set; }
+
     public abstract void Run(Database database);
 
     public abstract void Fail(Exception why);

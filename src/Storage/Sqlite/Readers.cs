@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Sqlite;
@@ -41,8 +42,10 @@ internal sealed class Readers : IDisposable
     /// <summary>Queues a read without blocking. If the queue is full, the read fails at once.</summary>
     public void Post(ReadWork work)
     {
+        work.Wait = CommandWaits.Begin(WaitKind.Database);
         if (!TryQueue(work, out var wake))
         {
+            work.Wait.Dispose();
             work.Fail(new StoreUnavailableException(_closed ? "The store is closed." : "Too many reads are waiting."));
         }
 
@@ -159,6 +162,9 @@ internal sealed class Readers : IDisposable
         {
             while (Next(wake) is { } work)
             {
+                // A pooled read may have its next caller before Run returns.
+                using var wait = work.Wait;
+                work.Wait = default;
                 _metrics.Reads.Add(1);
                 try
                 {

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Storage.Sqlite;
@@ -211,6 +212,6 @@ internal sealed class SqliteSqlEngine(Readers readers, CommitLane lane, TimeProv
             work.Failed(new StoreUnavailableException("The commit queue is full."));
         }
 
-        return work.Completion;
+        return CommandWaits.TimeAsync(WaitKind.Database, new ValueTask<T>(work.Completion)).AsTask();
     }
 }

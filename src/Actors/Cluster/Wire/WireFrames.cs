@@ -47,6 +47,7 @@ internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSe
             Shard = (uint)envelope.To.Shard.Number,
             From = Write(envelope.From),
             Request = envelope.Request,
+            TraceParent = envelope.TraceParent,
             Key = envelope.Key is { } key
                 ? new() { Requester = key.Requester.Value, Slot = key.Slot, Sequence = key.Sequence }
                 : null,
@@ -71,6 +72,7 @@ internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSe
         To = Write(envelope.To),
         Request = envelope.Request,
         Body = EntityWire.Write(envelope.Message, streams),
+        DatabaseMicroseconds = uint.CreateSaturating(envelope.DatabaseTime.TotalMicroseconds),
     };
 
     /// <exception cref="SerializationException">The frame is invalid or comes from another cluster.</exception>
@@ -96,7 +98,8 @@ internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSe
             From = from,
             Request = frame.Request,
             Key = frame.Key is { } key ? new(new(key.Requester), key.Slot, key.Sequence) : null,
-            ReplyTo = relay.ReplyTo(from, frame.Request),
+            TraceParent = frame.TraceParent,
+            ReplyTo = relay.ReplyTo(from, frame.Request, to, frame.TraceParent),
             Deadline = frame.HasPatienceMilliseconds
                 ? relay.After(TimeSpan.FromMilliseconds(frame.PatienceMilliseconds))
                 : null,
@@ -113,7 +116,10 @@ internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSe
             relay.Metrics.Handled(frame.Body.KindCase);
         }
 
-        return new(from, Read(frame.To), frame.Request, message);
+        return new(from, Read(frame.To), frame.Request, message)
+        {
+            DatabaseTime = TimeSpan.FromMicroseconds(frame.DatabaseMicroseconds),
+        };
     }
 
     private static bool IsExpired(EntityFrame frame) =>

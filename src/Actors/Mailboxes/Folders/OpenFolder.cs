@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 
@@ -78,7 +79,8 @@ public sealed class OpenFolder
     /// folder is gone. In a cluster, notifications may be late or lost.
     /// </summary>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
-    public ValueTask<FolderView?> RefreshAsync(ModSeq atLeast) => GetAsync(atLeast, asksStore: false);
+    public ValueTask<FolderView?> RefreshAsync(ModSeq atLeast) =>
+        CommandWaits.TimeAsync(WaitKind.Database, GetAsync(atLeast, asksStore: false));
 
     /// <summary>
     /// Returns a view that includes every write acknowledged by any node before this call (invariant I11), or null if
@@ -86,7 +88,7 @@ public sealed class OpenFolder
     /// </summary>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     internal ValueTask<FolderView?> SynchronizeAsync(ModSeq atLeast = default) =>
-        GetAsync(atLeast, asksStore: !_folders.AreExact);
+        CommandWaits.TimeAsync(WaitKind.Database, GetAsync(atLeast, asksStore: !_folders.AreExact));
 
     /// <summary>
     /// Marks the view as stale because notifications may have been missed. The next use reads the store.

@@ -1,0 +1,174 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+
+namespace MailCluster.Actors.Timing;
+
+/// <summary>
+/// Divides the time of one client command among the things that it waits for (decision 97). The instance flows with the
+/// command through its async calls, so code that waits only has to call <see cref="Begin"/>.
+/// </summary>
+internal sealed class CommandWaits(NodePauses pauses, long start)
+{
+    /// <summary>A large FETCH waits thousands of times, and only the first waits get a span.</summary>
+    private const int SpansMax = 50;
+
+    private static readonly AsyncLocal<CommandWaits?> s_current = new();
+
+    private readonly Lock _gate = new();
+    private ByKind<TimeSpan> _times;
+    private ByKind<int> _open;
+    private long _countedUntil = start;
+    private (WaitKind Kind, WaitTarget Target, TimeSpan Time) _longest;
+    private int _spans;
+    private bool _hasEnded;
+
+    /// <summary>The command that the caller works for, or null.</summary>
+    public static CommandWaits? Current
+    {
+        get => s_current.Value;
+        set => s_current.Value = value;
+    }
+
+    /// <summary>The command's span, or null if it is not traced.</summary>
+    public Activity? Span { get; init; }
+
+    /// <summary>The kind that took the most time. Read it after <see cref="End"/>.</summary>
+    public WaitKind Cause
+    {
+        get
+        {
+            var cause = WaitKind.Other;
+            for (var kind = WaitKind.Other; kind < WaitKind.Client; kind++)
+            {
+                if (this[kind] > this[cause])
+                {
+                    cause = kind;
+                }
+            }
+
+            return cause;
+        }
+    }
+
+    /// <summary>The filter or node with the longest single wait, if that wait belongs to the cause.</summary>
+    public WaitTarget Target => _longest.Kind == Cause ? _longest.Target : default;
+
+    /// <summary>The time that was spent on this kind. Read it after <see cref="End"/>.</summary>
+    public TimeSpan this[WaitKind kind] => _times[(int)kind];
+
+    /// <summary>Begins a wait of the current command. Without a command, it does nothing.</summary>
+    public static WaitScope Begin(WaitKind kind, WaitTarget target = default) =>
+        Current?.BeginWait(kind, target) ?? default;
+
+    /// <summary>Counts the time until an operation completes. It costs nothing if it has completed already.</summary>
+    public static ValueTask<T> TimeAsync<T>(WaitKind kind, ValueTask<T> operation) =>
+        operation.IsCompleted || Current is null ? operation : WaitAsync(kind, operation);
+
+    /// <summary>Begins a wait for the client, or ends it.</summary>
+    public void SetWaitingForClient(bool isWaiting)
+    {
+        lock (_gate)
+        {
+            CountTime();
+            _open[(int)WaitKind.Client] += isWaiting ? 1 : -1;
+        }
+    }
+
+    /// <summary>Stops counting. Work that the command has started may go on, and is no longer its own.</summary>
+    /// <returns>The command's duration, which excludes waits for the client.</returns>
+    public TimeSpan End()
+    {
+        lock (_gate)
+        {
+            CountTime();
+            _hasEnded = true;
+            var duration = TimeSpan.Zero;
+            for (var kind = WaitKind.Other; kind < WaitKind.Client; kind++)
+            {
+                duration += this[kind];
+            }
+
+            return duration;
+        }
+    }
+
+    /// <summary>Only <see cref="WaitScope"/> calls this.</summary>
+    public void Leave(WaitKind kind, WaitTarget target, long since, TimeSpan databaseTime)
+    {
+        lock (_gate)
+        {
+            if (_hasEnded)
+            {
+                return;
+            }
+
+            CountTime();
+            _open[(int)kind]--;
+            var moved = databaseTime < this[kind] ? databaseTime : this[kind];
+            _times[(int)kind] -= moved;
+            _times[(int)WaitKind.Database] += moved;
+
+            var time = pauses.Time.GetElapsedTime(since, _countedUntil) - moved;
+            if (target != default && time > _longest.Time)
+            {
+                _longest = (kind, target, time);
+            }
+        }
+    }
+
+    private static async ValueTask<T> WaitAsync<T>(WaitKind kind, ValueTask<T> operation)
+    {
+        using var wait = Begin(kind);
+        return await operation;
+    }
+
+    private WaitScope BeginWait(WaitKind kind, WaitTarget target)
+    {
+        long now;
+        bool isTraced;
+        lock (_gate)
+        {
+            if (_hasEnded)
+            {
+                return default;
+            }
+
+            CountTime();
+            _open[(int)kind]++;
+            now = _countedUntil;
+            isTraced = Span is not null && kind != WaitKind.Client && _spans++ < SpansMax;
+        }
+
+        return new(this, kind, target, now)
+        {
+            Span = isTraced ? MailSpans.Begin(kind.Name(), Span!.Context) : null,
+        };
+    }
+
+    /// <summary>Adds the time since the last call to the open wait that takes precedence.</summary>
+    private void CountTime()
+    {
+        if (_hasEnded)
+        {
+            return;
+        }
+
+        var kind = WaitKind.Client;
+        while (kind > WaitKind.Other && _open[(int)kind] == 0)
+        {
+            kind--;
+        }
+
+        var now = pauses.Time.GetTimestamp();
+        var paused = kind == WaitKind.Client ? TimeSpan.Zero : pauses.Within(_countedUntil, now);
+        _times[(int)WaitKind.Paused] += paused;
+        _times[(int)kind] += pauses.Time.GetElapsedTime(_countedUntil, now) - paused;
+        _countedUntil = now;
+    }
+
+    [InlineArray(WaitKinds.Count)]
+    private struct ByKind<T>
+    {
+        private T _first;
+    }
+}
