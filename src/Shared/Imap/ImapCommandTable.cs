@@ -61,4 +61,21 @@ internal static class ImapCommandTable
         Rows.ToFrozenDictionary(static row => row.Verb, StringComparer.OrdinalIgnoreCase);
 
     public static ImapCommandSpec? Find(string verb) => ByVerb.GetValueOrDefault(verb);
+
+    /// <summary>Returns the name of a line's command, without "UID", or <see cref="UnknownName"/>.</summary>
+    public static string NameOf(ReadOnlySpan<byte> line, out ReadOnlySpan<byte> rest)
+    {
+        rest = [];
+        if (!ImapCommandText.TryReadTag(line, out _, out var command))
+        {
+            return UnknownName;
+        }
+
+        var arguments = new ImapArguments(command);
+        _ = arguments.TryTakeWord("UID"u8) && arguments.TryTakeSpace();
+        _ = arguments.TryTakeAtom(out var verb);
+        _ = arguments.TryTakeSpace();
+        rest = arguments.Rest;
+        return Find(verb)?.Verb ?? UnknownName;
+    }
 }

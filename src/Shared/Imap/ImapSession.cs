@@ -139,6 +139,13 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
         }
         else
         {
+            if (!IsInCommand)
+            {
+                // A command with a literal may be refused or cut off before it runs and gets its name.
+                var hasLiteral = line.EndsWith("}"u8);
+                CommandName = hasLiteral ? ImapCommandTable.NameOf(line, out _) : ImapCommandTable.UnknownName;
+            }
+
             _input.Take(this, line);
         }
 
@@ -497,7 +504,7 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
             ImapResponses.HighestModSeq(Output, selection.View);
         }
 
-        Verdicts = Verdicts.Add(status);
+        Verdicts = Verdicts.Add(status, code);
         ImapResponses.Tagged(Output, Tag, status, code, text);
     }
 

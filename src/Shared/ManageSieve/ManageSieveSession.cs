@@ -22,6 +22,8 @@ internal sealed class ManageSieveSession(ManageSieveOptions options, bool isTlsA
     private const int LiteralsMax = 4;
     private const int ErrorsInARowMax = 20;
 
+    private const string UnknownName = "unknown";
+
     private CommandReader _command = new();
     private ISaslExchange? _exchange;
     private SaslIdentity? _admitting;
@@ -39,6 +41,9 @@ internal sealed class ManageSieveSession(ManageSieveOptions options, bool isTlsA
     /// <summary>True between the first line of a command and its last one. A drain waits for the command.</summary>
     public bool IsInCommand => _command.Literals > 0;
 
+    /// <summary>The name of the last command, or "unknown". It is safe as a metric label.</summary>
+    public string CommandName { get; private set; } = UnknownName;
+
     public int ProtocolErrors { get; private set; }
 
     public int LogonFailures { get; private set; }
@@ -48,7 +53,14 @@ internal sealed class ManageSieveSession(ManageSieveOptions options, bool isTlsA
     /// <param name="line">The line without its CRLF.</param>
     public void Line(ReadOnlySpan<byte> line, List<ManageSieveEffect> effects)
     {
-        if (_command.AddLine(line) is { } size)
+        var isFirstLine = !IsInCommand && !IsAuthenticating;
+        var literal = _command.AddLine(line);
+        if (isFirstLine)
+        {
+            CommandName = NameOf(_command.Words.Count > 0 ? _command.Words[0].Text : null);
+        }
+
+        if (literal is { } size)
         {
             ReadLiteral(size, effects);
             return;
@@ -82,6 +94,7 @@ internal sealed class ManageSieveSession(ManageSieveOptions options, bool isTlsA
     public void LineFault(LineFault fault, List<ManageSieveEffect> effects)
     {
         ProtocolErrors++;
+        CommandName = UnknownName;
         var text = fault == Wire.LineFault.TooLong ? "The line is too long" : "A line must end in CRLF";
         End(ConnectionEndReason.ProtocolErrors, Bye(text), effects);
     }
@@ -119,6 +132,14 @@ internal sealed class ManageSieveSession(ManageSieveOptions options, bool isTlsA
 
     private static SaslChannel ChannelOf(bool isTls, ChannelBinding? binding) =>
         !isTls ? SaslChannel.Clear : binding is null ? SaslChannel.Tls : SaslChannel.BoundTls;
+
+    private static string NameOf(string? word)
+    {
+        var verb = word?.ToUpperInvariant() ?? "";
+        var isKnown = verb is "CAPABILITY" or "NOOP" or "LOGOUT" or "STARTTLS" or "AUTHENTICATE" or "UNAUTHENTICATE"
+            || ScriptCommands.Usage.ContainsKey(verb);
+        return isKnown ? verb : UnknownName;
+    }
 
     private bool OffersStartTls => options.OffersStartTls && _channel == SaslChannel.Clear && User is null;
 

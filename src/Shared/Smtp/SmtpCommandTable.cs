@@ -27,6 +27,9 @@ internal static class SmtpCommandTable
     /// <summary>The commands that HELP lists. XCLIENT does not exist for most clients.</summary>
     public static IEnumerable<string> Verbs => Rows.Remove(Xclient.Spec).Select(x => x.Verb);
 
+    /// <summary>Returns the verb in upper case, or <see cref="UnknownName"/>.</summary>
+    public static string NameOf(ReadOnlySpan<byte> verb) => Find(verb)?.Verb ?? UnknownName;
+
     /// <summary>
     /// Runs a command line: verb [SP arguments] (RFC 5321 §2.4, §4.1.1). Trailing white space is ignored (§4.1.1).
     /// </summary>

@@ -1,0 +1,28 @@
+using MailCluster.Shared.Pop3;
+
+namespace MailCluster.Shared.Transcripts;
+
+/// <summary>
+/// Shows the verbs of POP3, message numbers and the replies. The name after USER is hidden, because people type their
+/// password there by mistake.
+/// </summary>
+internal sealed class Pop3Redactor : LineRedactor
+{
+    public override string Command(ReadOnlySpan<byte> line)
+    {
+        var arguments = line;
+        var verb = Pop3CommandTable.Find(TranscriptText.TakeWord(ref arguments))?.Verb;
+        var isNumeric = !arguments.ContainsAnyExcept("0123456789 "u8);
+        return verb switch
+        {
+            null => UnknownCommand,
+            "AUTH" => verb + SaslArguments(arguments),
+            "LIST" or "UIDL" or "RETR" or "TOP" or "DELE" when isNumeric => TranscriptText.Escape(line),
+            _ => verb + HiddenArguments(arguments),
+        };
+    }
+
+    /// <summary>A line that begins with "+ " carries a SASL challenge (RFC 5034 §4).</summary>
+    protected override string ReplyLine(ReadOnlySpan<byte> line) =>
+        line.StartsWith("+ "u8) ? "+" + HiddenArguments(line[2..]) : TranscriptText.Escape(line);
+}
