@@ -66,7 +66,9 @@ using MailCluster.Admin.SingleSignOn;
 using MailCluster.Admin.Switches;
 using MailCluster.Admin.Tenants;
 using MailCluster.Admin.Tokens;
+using MailCluster.Admin.Top;
 using MailCluster.Admin.Trace;
+using MailCluster.Admin.Transcripts;
 using MailCluster.Admin.Upgrades;
 using MailCluster.Admin.Uploads;
 using MailCluster.Admin.Usage;
@@ -229,6 +231,9 @@ internal static class AdminFeatures
         new([typeof(WayInOperations), typeof(WayInStore)], WayInEndpoints.Map, () => WayInJson.Default, null),
         new([typeof(AuditOperations)], AuditEndpoints.Map, () => AuditJson.Default, AuditCommand.AddTo),
         new([typeof(ActivityOperations)], ActivityEndpoints.Map, () => ActivityJson.Default, ActivityCommand.AddTo),
+        new([typeof(TopOperations)], TopEndpoints.Map, () => TopJson.Default, TopCommand.AddTo),
+        new([typeof(ProtocolLogOperations), typeof(ProtocolLogNodes)], ProtocolLogEndpoints.Map,
+            () => ProtocolLogJson.Default, ProtocolLogCommand.AddTo),
         new([typeof(SearchOperations), typeof(DirectorySearch)], SearchEndpoints.Map, () => SearchJson.Default,
             SearchCommand.AddTo),
         new([typeof(TraceOperations), typeof(TracedMessageOperations), typeof(DomainOwners)], TraceEndpoints.Map,

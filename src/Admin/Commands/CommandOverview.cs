@@ -15,6 +15,7 @@ internal static class CommandOverview
         ("Sharing", ["shared-mailbox", "share", "master-login"]),
         ("Mail flow", ["queue", "sending", "pool", "send-as", "relay", "junk", "sender", "quarantine", "sendmail"]),
         ("Reports", ["trace", "report", "activity", "usage", "totals", "audit", "complaint", "webhook"]),
+        ("Diagnosis", ["top", "protocol-log"]),
         ("Administrators", ["admin", "token", "second-factor", "recovery", "sso", "password-rule"]),
         ("Storage", ["backup", "restore", "restores", "store", "master-key", "passwords"]),
         ("Tools", ["conformance", "load", "language", "version", "licenses", "completion"]),
