@@ -63,6 +63,7 @@ internal sealed class DavServer(DavSettings settings, HttpLogins logins, DavServ
     public async Task InvokeAsync(HttpContext http)
     {
         var start = services.Time.GetTimestamp();
+        HttpCommand.Of(http).Name = Methods.ContainsKey(http.Request.Method) ? http.Request.Method : "unknown";
         http.Features.Get<IStatusCodePagesFeature>()?.Enabled = false;
         if (http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
         {

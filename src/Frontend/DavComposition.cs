@@ -34,6 +34,7 @@ internal static class DavComposition
         var service = new HttpService(
             "dav", UserSwitches.Dav, "Calendars and contacts", options.Dav.AllowPlainHttp,
             HttpTickets.CreateCheck(node, "dav"), metrics.LoggedIn);
-        return DavServer.Create(node, new(options.Dav.MaxRequestsPerUser, metrics.Answered), service).InvokeAsync;
+        var server = DavServer.Create(node, new(options.Dav.MaxRequestsPerUser, metrics.Answered), service);
+        return node.GetRequiredService<HttpCommands>().Time(service.Protocol, server.InvokeAsync);
     }
 }

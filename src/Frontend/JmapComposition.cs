@@ -3,6 +3,7 @@ using MailCluster.Actors.Sharing;
 using MailCluster.Admin.Sessions;
 using MailCluster.Admin.Web;
 using MailCluster.Frontend.Edge;
+using MailCluster.Frontend.Edge.Web;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
@@ -57,6 +58,7 @@ internal static class JmapComposition
         var service = new HttpService(
             "jmap", UserSwitches.Jmap, "Mail", node.GetRequiredService<MailClusterOptions>().Jmap.AllowPlainHttp,
             HttpTickets.CreateCheck(node, "jmap"), node.GetRequiredService<JmapMetrics>().LoggedIn);
-        return JmapServer.Create(node, ActivatorUtilities.CreateInstance<HttpLogins>(node, service));
+        var server = JmapServer.Create(node, ActivatorUtilities.CreateInstance<HttpLogins>(node, service));
+        return node.GetRequiredService<HttpCommands>().Time(service.Protocol, server);
     }
 }

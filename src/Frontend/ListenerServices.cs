@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Edge;
@@ -29,7 +30,9 @@ internal static class ListenerServices
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<ResourceWatch>>())
         {
             ReleaseWhileShort = () => ProcessHeaps.ReleaseNearLimit(lease),
+            Looked = provider.GetRequiredService<NodePauses>().Tick,
         });
+        services.AddInsight();
         services.AddSingleton(options.BackPressure).AddSingleton(NewOverloadGate).AddSingleton<ConnectionAdmission>();
         services.AddSingleton<NodeStatus>().AddSingleton<IdleClock>().AddSingleton<QuietCollection>()
             .AddSingleton<EdgeMetrics>();

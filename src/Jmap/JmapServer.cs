@@ -67,6 +67,7 @@ internal sealed class JmapServer(
         http.Response.Headers.CacheControl = "no-cache, no-store, must-revalidate";
         var path = SplitPath(http);
         var route = Array.Find(_routes, one => one.Name == path[0]);
+        HttpCommand.Of(http).Name = route?.Name ?? "unknown";
         Problem? problem = null;
         try
         {

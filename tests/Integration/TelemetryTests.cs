@@ -6,14 +6,14 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Tests what an OpenTelemetry collector receives for a message that involves two nodes.</summary>
+/// <summary>Tests what an OpenTelemetry collector receives for work that involves two nodes.</summary>
 [Collection(nameof(Serial))]
 [Trait("Group", "cluster")]
 [Trait("Tier", "drill")]
 public sealed class TelemetryTests
 {
     [Fact]
-    public void A_message_is_one_trace_from_mail_to_the_commit_at_another_node()
+    public void A_message_and_a_command_are_each_one_trace_up_to_the_commit_at_another_node()
     {
         // Either node is equally likely to own a mailbox, so with this many users both will own some.
         const int Users = 32;
@@ -38,6 +38,7 @@ public sealed class TelemetryTests
                     settings.Environment["OTEL_EXPORTER_OTLP_PROTOCOL"] = "http/protobuf";
                 }
 
+                ImapNode.Configure(settings);
                 settings.Environment["OTEL_BSP_SCHEDULE_DELAY"] = "100";
                 settings.Environment["OTEL_METRIC_EXPORT_INTERVAL"] = "500";
             });
@@ -58,6 +59,11 @@ public sealed class TelemetryTests
             Assert.Equal(
                 Users,
                 collector!.Spans.Where(span => span.Name == "message").DistinctBy(span => span.Trace).Count());
+
+            int remote = Enumerable.Range(1, Users).First(user => cluster.HomeOf(user) == 2);
+            using ImapDialogue imap = new(cluster[1].Endpoint("imaps"), remote);
+            imap.Ask("CREATE Traced");
+            Until.True(() => collector!.Spans.Any(span => IsOfCreate(collector, span)), "a command has spans on both");
         }
         finally
         {
@@ -72,6 +78,14 @@ public sealed class TelemetryTests
         return commit.Name == "commit" && commit.Node == NodeCluster.NameOf(2)
             && forward?.Name == "forward" && forward.Node == NodeCluster.NameOf(1) && forward.Trace == commit.Trace
             && collector.Spans.Any(span => span.Id == forward.Parent && span.Name == "message");
+    }
+
+    private static bool IsOfCreate(Collector collector, ReceivedSpan request)
+    {
+        ReceivedSpan? wait = collector.Spans.FirstOrDefault(span => span.Id == request.Parent);
+        return request.Name == "mailbox request" && request.Node == NodeCluster.NameOf(2)
+            && wait?.Name == "owner" && wait.Node == NodeCluster.NameOf(1)
+            && collector.Spans.Any(span => span.Id == wait.Parent && span.Name == "imap CREATE");
     }
 
     /// <summary>Returns the address at which nodes reach this process, which is the database's address.</summary>

@@ -1,6 +1,7 @@
 using System.Buffers;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Shared;
 using MailCluster.Shared.Wire;
 
@@ -49,8 +50,7 @@ internal sealed class UploadedBody(BodyStaging staging, int headOctetsMax) : IDi
     /// <summary>The first step of <see cref="TryReadAsync"/>, which writes nothing.</summary>
     public async ValueTask ReadHeadAsync(Stream content, CancellationToken cancellationToken)
     {
-        _headLength = await content.ReadAtLeastAsync(
-            _head.AsMemory(0, headOctetsMax), headOctetsMax, throwOnEndOfStream: false, cancellationToken);
+        _headLength = await FillAsync(content, _head.AsMemory(0, headOctetsMax), cancellationToken);
         Count(_head.AsSpan(0, _headLength));
     }
 
@@ -68,6 +68,12 @@ internal sealed class UploadedBody(BodyStaging staging, int headOctetsMax) : IDi
         _headLength = 0;
     }
 
+    private static ValueTask<int> FillAsync(Stream content, Memory<byte> buffer, CancellationToken cancellationToken)
+    {
+        var read = content.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, cancellationToken);
+        return CommandWaits.TimeAsync(WaitKind.Client, read);
+    }
+
     private async ValueTask<bool> TryStageAsync(Stream content, CancellationToken cancellationToken)
     {
         var chunk = ArrayPool<byte>.Shared.Rent(BodyLayout.ChunkOctets);
@@ -75,9 +81,7 @@ internal sealed class UploadedBody(BodyStaging staging, int headOctetsMax) : IDi
         {
             while (true)
             {
-                var length = await content.ReadAtLeastAsync(
-                    chunk.AsMemory(0, BodyLayout.ChunkOctets), BodyLayout.ChunkOctets, throwOnEndOfStream: false,
-                    cancellationToken);
+                var length = await FillAsync(content, chunk.AsMemory(0, BodyLayout.ChunkOctets), cancellationToken);
                 if (length == 0)
                 {
                     return await staging.FinishAsync(Head);

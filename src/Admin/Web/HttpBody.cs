@@ -1,4 +1,5 @@
 using System.Buffers;
+using MailCluster.Actors.Timing;
 
 namespace MailCluster.Admin.Web;
 
@@ -12,6 +13,7 @@ internal static class HttpBody
             return null;
         }
 
+        using var wait = CommandWaits.Begin(WaitKind.Client);
         var reader = http.Request.BodyReader;
         ArrayBufferWriter<byte>? earlier = null;
         while (true)

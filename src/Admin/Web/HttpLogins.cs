@@ -6,6 +6,7 @@ using System.Text.Unicode;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Actors.Tracing;
 using MailCluster.Intake.SingleSignOn;
 using MailCluster.Shared;
@@ -57,6 +58,14 @@ internal sealed class HttpLogins(
     private bool TakesTokens => providers.IssuesTokens || service.Switch == UserSwitches.Jmap;
 
     public async ValueTask<(SaslIdentity? User, LoginRefusal? Error)> AuthenticateAsync(HttpContext http)
+    {
+        using var wait = CommandWaits.Begin(WaitKind.Password);
+        var (user, error) = await FindUserAsync(http);
+        HttpCommand.Of(http).User = user;
+        return (user, error);
+    }
+
+    private async ValueTask<(SaslIdentity? User, LoginRefusal? Error)> FindUserAsync(HttpContext http)
     {
         if (!http.Request.IsHttps && !service.AllowsPlainHttp)
         {
@@ -212,7 +221,11 @@ internal sealed class HttpLogins(
         if (verdict.Delay > TimeSpan.Zero)
         {
             // Parallel attempts may reach the limit during the delay.
-            await Task.Delay(verdict.Delay, time, http.RequestAborted);
+            using (CommandWaits.Begin(WaitKind.Client))
+            {
+                await Task.Delay(verdict.Delay, time, http.RequestAborted);
+            }
+
             verdict = verdict.IsRefused ? verdict : await limits.Logons.JudgeAsync(key, SourceOf(http));
         }
 
@@ -231,6 +244,7 @@ internal sealed class HttpLogins(
         if (answer is SaslAnswer.Unavailable || ProtocolSwitch.IsClosed(answer, service.Switch))
         {
             service.CountLogin(scheme, "unavailable");
+            HttpCommand.Of(http).IsRefused = answer is not SaslAnswer.Unavailable;
             return (null, obstacle == LoginObstacle.Locked ? Locked : Unavailable);
         }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using MailCluster.Actors.Collections;
+using MailCluster.Actors.Timing;
 using MailCluster.Admin.Web;
 using MailCluster.Calendars.Cards;
 using MailCluster.Calendars.Scheduling;
@@ -34,6 +35,7 @@ internal static class ItemMethods
         response.ContentLength = data?.Length ?? item.Octets;
         response.Headers.LastModified = item.Modified.ToString("R", CultureInfo.InvariantCulture);
         AddScheduleTag(response, item.ScheduleTag);
+        using var wait = CommandWaits.Begin(WaitKind.Client);
         await response.Body.WriteAsync(HttpMethods.IsHead(request.Http.Request.Method) ? null : data, request.Aborted);
         return null;
     }

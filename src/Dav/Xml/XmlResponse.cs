@@ -1,5 +1,6 @@
 using System.Text;
 using System.Xml;
+using MailCluster.Actors.Timing;
 using Microsoft.AspNetCore.WebUtilities;
 
 namespace MailCluster.Dav.Xml;
@@ -98,6 +99,7 @@ internal sealed class XmlResponse : IDisposable
             _response.ContentType = "application/xml; charset=utf-8";
         }
 
+        using var wait = CommandWaits.Begin(WaitKind.Client);
         await _response.Body.WriteAsync(
             _buffer.GetBuffer().AsMemory(0, (int)_buffer.Length), _response.HttpContext.RequestAborted);
         _buffer.SetLength(0);

@@ -165,7 +165,18 @@ internal sealed class ClientConnection : ITimed
     public void BelongTo(IActorRef session) => Volatile.Write(ref _session, session);
 
     /// <summary>Null until a user has logged in. Read on any thread.</summary>
-    public ConnectionLogin? Login { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+    public ConnectionLogin? Login
+    {
+        get => Volatile.Read(ref field);
+        set
+        {
+            LastUser = value?.User ?? LastUser;
+            Volatile.Write(ref field, value);
+        }
+    }
+
+    /// <summary>The last user who has proved an identity, even if a limit then refused the login.</summary>
+    public SaslIdentity? LastUser { get; private set; }
 
     /// <summary>Counts received bytes and restarts the idle timeout (OXSMTP-EV-04, TMR-02).</summary>
     public void Received(long octets)

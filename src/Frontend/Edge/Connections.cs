@@ -1,5 +1,6 @@
 using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Frontend.Edge.Insight;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Shared;
@@ -12,7 +13,7 @@ namespace MailCluster.Frontend.Edge;
 /// </summary>
 internal sealed class Connections(
     IdleClock clock, ConnectionAdmission admission, EdgeMetrics metrics, ActivityRecorder activity,
-    ILogger<Connections> log)
+    SessionIds sessions, ILogger<Connections> log)
 {
     public ClientConnection Begin(ConnectionContext transport, MailBinding binding)
     {
@@ -102,6 +103,7 @@ internal sealed class Connections(
         EdgeLog.ConnectionEnded(
             log, binding.Protocol, binding.Name, address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address, reason,
             Math.Round(connection.Age.TotalSeconds, 3), driver?.Commands ?? 0, driver?.Messages ?? 0,
-            connection.OctetsIn, connection.OctetsOut, connection.Tls?.Protocol ?? "plain");
+            connection.OctetsIn, connection.OctetsOut, connection.Tls?.Protocol ?? "plain", sessions.Of(connection.Id),
+            connection.LastUser?.TenantName ?? "", connection.LastUser?.Address ?? "");
     }
 }

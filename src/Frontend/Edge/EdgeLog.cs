@@ -7,10 +7,12 @@ internal static partial class EdgeLog
 {
     [LoggerMessage(1000, LogLevel.Information,
         "{Protocol} connection on {Binding} from {Source} ended: {EndReason}, {Seconds} s, {Commands} commands, "
-        + "{Messages} messages, {OctetsIn} bytes in, {OctetsOut} out, {Tls}")]
+        + "{Messages} messages, {OctetsIn} bytes in, {OctetsOut} out, {Tls}, "
+        + "session={Session}, tenant={Tenant}, user={User}")]
     public static partial void ConnectionEnded(
         ILogger log, string protocol, string binding, IPAddress source, ConnectionEndReason endReason, double seconds,
-        long commands, long messages, long octetsIn, long octetsOut, string tls);
+        long commands, long messages, long octetsIn, long octetsOut, string tls, string session, string tenant,
+        string user);
 
     [LoggerMessage(
         1001, LogLevel.Error,

@@ -9,6 +9,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Frontend.Edge.Insight;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Observability;
@@ -24,7 +25,7 @@ namespace MailCluster.Frontend.Edge;
 internal sealed record EdgeServices(
     SmtpDependencies Smtp, Pop3Dependencies Pop3, ImapDependencies Imap, SieveDependencies Sieve,
     LoginDependencies Login, IMailStore Store, SourceLimits Limits, CertificateCache Certificates, EdgeMetrics Metrics,
-    MailTrace Trace, TimeProvider Time, ILogger<EdgeServices> Log)
+    MailTrace Trace, InsightDependencies Insight, TimeProvider Time, ILogger<EdgeServices> Log)
 {
     public bool IsSingleNode => Smtp.Cluster is null;
 

@@ -58,6 +58,9 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
     /// <summary>Releases memory while mail is deferred for lack of it, which justifies a longer pause.</summary>
     public Action ReleaseWhileShort { get; init; }
 
+    /// <summary>Is called after each check, so that nothing else needs a timer to see that the node runs.</summary>
+    public Action? Looked { get; init; }
+
     /// <summary>The result of the last check. Reading it does no I/O.</summary>
     public bool IsShort => _why is not null;
 
@@ -92,6 +95,7 @@ internal sealed class ResourceWatch : IResourceShortage, IDisposable
             ObservabilityLog.ResourcesWell(_log);
         }
 
+        Looked?.Invoke();
         _timer.Change(LookInterval, Timeout.InfiniteTimeSpan);
     }
 

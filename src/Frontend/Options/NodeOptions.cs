@@ -204,6 +204,9 @@ public sealed record LogOptions(LogLevel Level, LogFormat Format, int MaxQueuedL
 {
     internal bool LogsMessages { get; init; }
 
+    /// <summary>Zero means that no command counts as slow.</summary>
+    internal TimeSpan SlowCommands { get; init; }
+
     internal static LogOptions Read(OptionReader reader) => new(
         reader.Choice("Level", LogLevel.Information,
             "The lowest level that is logged. Information logs one line for each closed connection. Debug adds the "
@@ -218,5 +221,9 @@ public sealed record LogOptions(LogLevel Level, LogFormat Format, int MaxQueuedL
         LogsMessages = reader.Flag("Messages", false,
             "Logs a line for each outcome of each recipient: delivered, queued, sent, bounced, refused and so on. The "
             + "lines have the level Information, and contain addresses."),
+        SlowCommands = reader.Duration("SlowCommands", TimeSpan.FromSeconds(2), TimeSpan.Zero, TimeSpan.FromHours(1),
+            "Logs each command for which the server takes this long, with its user and what it waited for. Waits for "
+            + "the client do not count. The lines have the level Information. A node logs at most 120 a minute, and "
+            + "10 for one user. 0 turns this off."),
     };
 }

@@ -29,8 +29,8 @@ public sealed record TelemetryOptions(Uri? OtlpEndpoint, OtlpProtocol OtlpProtoc
                     "The export protocol. Most collectors accept Grpc on port 4317 and HttpProtobuf on port 4318."),
             reader.Number(
                 "TracesPerThousand", 10, 0, 1000,
-                "The sampling rate: how many of every 1000 messages are traced. A trace runs from MAIL to the commit, "
-                + "across all nodes involved. It costs about 50 µs and 2 KiB, so the overhead of the default is "
-                + "negligible."));
+                "The sampling rate: how many of every 1000 messages and commands are traced. A message's trace runs "
+                + "from MAIL to the commit, and a command's has a span for each wait. Both cover all nodes involved. "
+                + "A trace costs about 50 µs and 2 KiB, so the overhead of the default is negligible."));
     }
 }

@@ -35,6 +35,7 @@ internal static class ReloadableKeys
         ("Log.Level", true),
         ("Log.Format", true),
         ("Log.Messages", true),
+        ("Log.SlowCommands", true),
     ];
 
     /// <param name="definition">A key as in <see cref="Options.OptionDefinition.Key"/>, in any letter case.</param>

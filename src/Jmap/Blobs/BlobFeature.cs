@@ -1,6 +1,7 @@
 using System.Text;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Http;
 using MailCluster.Shared;
@@ -81,6 +82,7 @@ internal sealed class BlobFeature(BlobFinder finder, BlobUploads uploads, JmapSe
         for (; hasChunk; hasChunk = start < end && await chunks.MoveNextAsync())
         {
             var count = (int)Math.Min(chunks.Current.Length, end - start);
+            using var wait = CommandWaits.Begin(WaitKind.Client);
             await http.Response.Body.WriteAsync(chunks.Current[..count], http.RequestAborted);
             start += count;
         }
@@ -118,7 +120,12 @@ internal sealed class BlobFeature(BlobFinder finder, BlobUploads uploads, JmapSe
 
     private async ValueTask<Problem?> DownloadAsync(JmapRequest request, string[] path)
     {
-        await _downloads.EnterAsync(request.User.Account, request.Aborted);
+        // The user's other downloads hold the slots for as long as the client takes to read them.
+        using (CommandWaits.Begin(WaitKind.Client))
+        {
+            await _downloads.EnterAsync(request.User.Account, request.Aborted);
+        }
+
         try
         {
             if (path is not [var accountId, var blobId, .. var name]

@@ -58,7 +58,7 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
         };
         if (error is not null)
         {
-            metrics.Called(method?.Name, error.Type, TimeSpan.Zero);
+            Count(request, method, error, TimeSpan.Zero);
             responses.Add(new("error", error.ToJson(), call.Id));
         }
         else
@@ -97,7 +97,7 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
             result = call.MayHaveWritten ? JmapError.PartialFail : new("serverFail", "The server's log has the cause.");
         }
 
-        metrics.Called(method.Name, result.Error?.Type, time.GetElapsedTime(start));
+        Count(request, method, result.Error, time.GetElapsedTime(start));
         if ((result.Value ?? call.Fallback ?? fallback) is not { } response)
         {
             responses.Add(new("error", result.Error!.ToJson(), invocation.Id));
@@ -118,6 +118,15 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
             await AnswerAsync(request, following, responses, call.ImplicitFallback);
             request.Http.RequestAborted = aborted;
         }
+    }
+
+    private void Count(JmapRequest request, JmapMethod? method, JmapError? error, TimeSpan duration)
+    {
+        metrics.Called(method?.Name, error?.Type, duration);
+        var command = HttpCommand.Of(request.Http);
+        command.AddCall(method?.Name ?? "unknown", duration);
+        command.IsRefused |= error is not null;
+        command.HasFailed |= error?.Type is "serverUnavailable" or "serverFail" or "serverPartialFail";
     }
 
     private async ValueTask<(JmapCall, JmapError?)> ChooseAccountAsync(JmapCall call, JmapMethod method)

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Admin.Web;
 using MailCluster.Jmap.Core;
 
@@ -81,6 +82,7 @@ internal sealed class ApiResource(CallRunner calls, SessionResource session)
     {
         if (writer.BytesPending + http.Response.BodyWriter.UnflushedBytes > BufferedBytesMax)
         {
+            using var wait = CommandWaits.Begin(WaitKind.Client);
             await writer.FlushAsync(http.RequestAborted);
             _ = await http.Response.BodyWriter.FlushAsync(http.RequestAborted);
         }

@@ -2,7 +2,9 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Jmap.Core;
+using MailCluster.Jmap.Http;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
 using MailCluster.Storage.Stores;
@@ -40,7 +42,14 @@ internal sealed class PushFeature(
         },
     ];
 
-    public override IEnumerable<JmapRoute> Routes => [new("GET", "events", streams.ServeAsync)];
+    public override IEnumerable<JmapRoute> Routes => [new("GET", "events", ServeEventsAsync)];
+
+    /// <summary>Like IDLE, an event stream lasts as long as its client wants.</summary>
+    private async ValueTask<Problem?> ServeEventsAsync(JmapRequest request, string[] path)
+    {
+        using var wait = CommandWaits.Begin(WaitKind.Client);
+        return await streams.ServeAsync(request, path);
+    }
 
     private static string IdOf(Subscription subscription) => Ids.Format('P', subscription.Row.Id);
 

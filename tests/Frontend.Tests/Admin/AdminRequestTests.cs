@@ -119,6 +119,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         ("POST", "domains/json.test/relay/test", """{"recipient":"old"}"""),
         ("PUT", "domains/json.test/relay", """{"hosts":["127.0.0.1:2"],"tls":"required"}"""),
         ("PUT", "domains/json.test/relay/trust", """{"networks":["192.0.2.1"]}"""),
+        ("POST", "protocol-logs", """{"user":null,"client":"192.0.2.1","for":"1m"}"""),
         ("POST", "moves", """{"state":"none","users":["ann@json.test"],"force":false}"""),
         ("PUT", "tenants/put", """{"suspended":false,"totalStorage":"1G","maxUsers":"1","searchIndex":true}"""),
         ("PUT", "domains/put.test", """{"tenant":"put"}"""),

@@ -5,6 +5,7 @@ internal static class ManagementRoles
 {
     private const string Storage = """{"storage":"1G"}""";
     private const string Administrator = $$"""{"tenant":"{tenant}","password":"{{RoleTable.Secret}}"}""";
+    private const string ProtocolLog = """{"user":"{address}"}""";
     private const string SecondTenant = """POST tenants {"name":"{tenant}-2"}""";
 
     public static RoleRow[] Rows { get; } =
@@ -33,6 +34,14 @@ internal static class ManagementRoles
         new("DELETE users/{address}/sessions/{id}", Who.ResetPassword, "user.end-sessions")
         {
             Path = "users/{address}/sessions/a-1",
+        },
+        new("GET top", Who.ReadHost),
+        new("POST protocol-logs", Who.Host, "protocol-log.start", ProtocolLog),
+        new("GET protocol-logs", Who.ReadHost),
+        new("GET protocol-logs/{id}", Who.Host, "protocol-log.read") { Before = [$"POST protocol-logs {ProtocolLog}"] },
+        new("DELETE protocol-logs/{id}", Who.Host, "protocol-log.stop")
+        {
+            Before = [$"POST protocol-logs {ProtocolLog}"],
         },
         new("GET mailboxes/{address}/export", Who.ChangeMailbox, "mailbox.export"),
         new("GET mailboxes/{address}/export/preview", Who.ChangeMailbox),

@@ -55,6 +55,7 @@ internal sealed class PipeClient
             clock is null ? null : binding.Edge.ConnectionTimeout,
             clock is null ? TimeSpan.FromMinutes(5) : binding.Edge.InactivityTimeout)
         {
+            Binding = binding,
             Id = Interlocked.Decrement(ref _connections),
         };
         services.GetRequiredService<ActorSystem>().ActorOf(Props.Create(() => new Parent(

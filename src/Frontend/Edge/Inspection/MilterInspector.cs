@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using MailCluster.Actors.Timing;
 using MailCluster.Frontend.Options;
 using MailCluster.Intake.Inspection;
 using MailCluster.Remote.Milter;
@@ -47,7 +48,7 @@ internal sealed class MilterInspector(
         message = await AsSentAsync(message, cancellationToken).ConfigureAwait(false);
         var shown = Shown(message) with { ClientName = await message.FindClientNameAsync().ConfigureAwait(false) };
         var since = time.GetTimestamp();
-        var verdict = await client.AskAsync(shown, cancellationToken).ConfigureAwait(false);
+        var verdict = await AskAsync(shown, cancellationToken).ConfigureAwait(false);
         message.Findings.IsDangerous |= verdict is MilterVerdict.Pass { IsQuarantined: true };
         if (verdict is MilterVerdict.Pass marked && _junkFields.Any(junk => junk.IsSetBy(marked)))
         {
@@ -86,6 +87,12 @@ internal sealed class MilterInspector(
             : message.Octets;
         message.NewBody.Shown = octets == message.Octets ? null : octets;
         return message with { Octets = octets };
+    }
+
+    private async ValueTask<MilterVerdict> AskAsync(MilterMessage message, CancellationToken cancellationToken)
+    {
+        using var wait = CommandWaits.Begin(WaitKind.Filter, new($"{options.Address}"));
+        return await client.AskAsync(message, cancellationToken).ConfigureAwait(false);
     }
 
     private MilterMessage Shown(ArrivedMessage message) => new(

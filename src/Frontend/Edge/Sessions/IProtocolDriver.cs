@@ -17,6 +17,12 @@ internal interface IProtocolDriver
     /// <summary>False if a drain can disconnect this client without losing anything.</summary>
     bool IsBusy { get; }
 
+    /// <summary>True if the current command needs another line, such as a SASL response.</summary>
+    bool IsInCommand => false;
+
+    /// <summary>The name of the current or last command. It is safe as a metric label.</summary>
+    string CommandName => "unknown";
+
     long Commands { get; }
 
     /// <summary>The number of messages received (SMTP) or sent (POP3 and IMAP).</summary>

@@ -1,4 +1,5 @@
 using System.Net;
+using MailCluster.Frontend.Edge.Insight;
 using MailCluster.Intake;
 using MailCluster.Messages;
 using MailCluster.Shared;
@@ -32,6 +33,12 @@ internal interface ITransactionTurns
 internal interface ISessionTurns : ITransactionTurns
 {
     ClientConnection Connection { get; }
+
+    /// <summary>Times the current command. The driver gives it the result.</summary>
+    ref CommandTimer Timer { get; }
+
+    /// <summary>Null unless a protocol log may concern this session. The driver gives it the replies.</summary>
+    SessionTranscript? Transcript { get; }
 
     IPEndPoint ITransactionTurns.Remote => Connection.Remote;
 

@@ -3,6 +3,7 @@ using MailCluster.Actors;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Frontend.Edge.Insight;
 using MailCluster.Intake;
 using MailCluster.Messages;
 using MailCluster.Shared;
@@ -26,11 +27,22 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     private FetchOut? _fetch;
     private bool _hasUpdates;
     private bool _isKeepAliveDue;
+    private bool _isEndingIdle;
 
     public int LineOctetsMax => session.LineOctetsMax;
 
     /// <summary>Disconnecting between commands is safe, because clients reconnect and no state is lost.</summary>
     public bool IsBusy => session.Expects == ImapExpects.Answer || session.IsInCommand;
+
+    public bool IsInCommand => session.IsInCommand || session.State == ImapStates.Sasl;
+
+    /// <summary>The start and the end of IDLE are two commands, and the time between them belongs to neither.</summary>
+    public string CommandName => session.CommandName switch
+    {
+        ImapCommandTable.SaslName => "AUTHENTICATE",
+        _ when _isEndingIdle => "DONE",
+        var name => name,
+    };
 
     public long Commands { get; private set; }
 
@@ -68,6 +80,11 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         BeginCommand();
         var (commands, octets) = session.TakeRun(line, following, _effects.List);
         Commands += commands;
+        if (commands > 0)
+        {
+            turns.Timer.TakeBatch(commands);
+        }
+
         return octets;
     }
 
@@ -76,6 +93,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
     public void Fault(LineFault fault, DateTimeOffset now)
     {
         Commands++;
+        _isEndingIdle = session.State == ImapStates.Idle;
         session.LineFault(fault, _effects.List);
         EndStep();
     }
@@ -108,6 +126,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
             _effects.Dequeue();
             turns.Connection.Output.Write(octets.Span);
+            turns.Transcript?.Server(octets.Span);
         }
 
         return !_hasUpdates;
@@ -145,6 +164,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     private void BeginCommand()
     {
+        _isEndingIdle = session.State == ImapStates.Idle;
         if (session is { Selection: null, State: ImapStates.Authenticated })
         {
             // A SELECT that has failed may have left its folder open.
@@ -160,6 +180,7 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         switch (effect)
         {
             case ImapEffect.Respond respond:
+                turns.Transcript?.Server(respond.Octets.Span);
                 turns.Send(new OctetsOut(respond.Octets), static () => { });
                 break;
             case ImapEffect.ReceiveLiteral literal:
@@ -272,6 +293,11 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     private void EndStep()
     {
+        if (ResultOfStep() is { } result)
+        {
+            turns.Timer.Replied(result);
+        }
+
         var (ok, no, bad) = session.Verdicts;
         session.Verdicts = default;
         CountReplies("ok", ok);
@@ -287,6 +313,15 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
         turns.Connection.InactivityTimeout =
             session.IsAuthenticated ? binding.AuthenticatedTimeout : binding.PreAuthenticatedTimeout;
     }
+
+    /// <summary>Returns null if the step has not answered a command.</summary>
+    private CommandResult? ResultOfStep() => session switch
+    {
+        { Verdicts.IsUnavailable: true } => CommandResult.Failed,
+        { Verdicts: { No: > 0 } or { Bad: > 0 } } => CommandResult.Refused,
+        { Verdicts.Ok: > 0 } or { State: ImapStates.Idle } => CommandResult.Ok,
+        _ => null,
+    };
 
     private void CountReplies(string verdict, int count)
     {

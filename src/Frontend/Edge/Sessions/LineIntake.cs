@@ -1,4 +1,5 @@
 using System.Buffers;
+using MailCluster.Frontend.Edge.Insight;
 using MailCluster.Shared.Wire;
 
 namespace MailCluster.Frontend.Edge.Sessions;
@@ -17,8 +18,9 @@ internal struct LineIntake
     /// True if no complete line is left. False if a line started other work, or the replies must be flushed first.
     /// </returns>
     public bool Take(
-        ref ReadOnlySequence<byte> buffer, IProtocolDriver driver, ClientConnection connection, TimeProvider time)
+        ref ReadOnlySequence<byte> buffer, IProtocolDriver driver, ISessionTurns session, CommandRecorder recorder)
     {
+        var connection = session.Connection;
         var before = buffer.Length;
         var isAll = false;
         while (true)
@@ -32,24 +34,32 @@ internal struct LineIntake
             }
 
             var rest = buffer.Slice(consumed);
-            var run = isComplete && fault == LineFault.None && line.IsSingleSegment && !rest.IsEmpty
-                && connection.Login is not { IsDelegated: true } ? driver.TakeRun(line.FirstSpan, rest.FirstSpan) : 0;
-            if (isComplete && run == 0)
-            {
-                Take(line, fault, driver, time.GetUtcNow());
-            }
-
-            // Advance only after Take, because the line points into the buffer.
-            buffer = run == 0 ? rest : rest.Slice(run);
             if (!isComplete)
             {
+                buffer = rest;
                 isAll = true;
                 break;
             }
 
+            session.Timer.TakeLine(recorder);
+            var run = fault == LineFault.None ? TakeRun(line, rest, driver, session) : 0;
+            if (run == 0)
+            {
+                Take(line, fault, driver, session.Transcript, recorder.Time.GetUtcNow());
+            }
+
+            // Advance only after Take, because the line points into the buffer.
+            buffer = run == 0 ? rest : rest.Slice(run);
+            if (!driver.WriteReplies())
+            {
+                session.Timer.CountWaits(recorder);
+                break;
+            }
+
+            session.Timer.EndIfAnswered(recorder, driver, connection);
+
             // The rights in another user's mailbox are read again before the next line (invariant I11).
-            if (!driver.WriteReplies() || connection.Output.UnflushedBytes >= UnflushedMax
-                || connection.Login is { IsDelegated: true })
+            if (connection.Output.UnflushedBytes >= UnflushedMax || connection.Login is { IsDelegated: true })
             {
                 break;
             }
@@ -65,15 +75,41 @@ internal struct LineIntake
         return isAll;
     }
 
+    /// <inheritdoc cref="IProtocolDriver.TakeRun"/>
+    private static int TakeRun(
+        in ReadOnlySequence<byte> line, in ReadOnlySequence<byte> rest, IProtocolDriver driver, ISessionTurns session)
+    {
+        if (!line.IsSingleSegment || rest.IsEmpty || session.Connection.Login is { IsDelegated: true })
+        {
+            return 0;
+        }
+
+        var run = driver.TakeRun(line.FirstSpan, rest.FirstSpan);
+        if (run > 0 && session.Transcript is { } transcript)
+        {
+            transcript.Client(line.FirstSpan, isContinuation: false);
+            var following = rest.FirstSpan[..run].TrimEnd("\r\n"u8);
+            foreach (var range in following.Split("\r\n"u8))
+            {
+                transcript.Client(following[range], isContinuation: false);
+            }
+        }
+
+        return run;
+    }
+
     private static void Take(
-        in ReadOnlySequence<byte> line, LineFault fault, IProtocolDriver driver, DateTimeOffset now)
+        in ReadOnlySequence<byte> line, LineFault fault, IProtocolDriver driver, SessionTranscript? transcript,
+        DateTimeOffset now)
     {
         if (fault != LineFault.None)
         {
+            transcript?.MalformedLine();
             driver.Fault(fault, now);
         }
         else if (line.IsSingleSegment)
         {
+            transcript?.Client(line.FirstSpan, driver.IsInCommand);
             driver.Line(line.FirstSpan, now);
         }
         else
@@ -82,6 +118,7 @@ internal struct LineIntake
             var length = (int)line.Length;
             var rented = ArrayPool<byte>.Shared.Rent(length);
             line.CopyTo(rented);
+            transcript?.Client(rented.AsSpan(0, length), driver.IsInCommand);
             driver.Line(rented.AsSpan(0, length), now);
             ArrayPool<byte>.Shared.Return(rented, clearArray: true);
         }

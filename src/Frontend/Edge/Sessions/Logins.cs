@@ -3,6 +3,7 @@ using MailCluster.Actors;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Timing;
 using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Intake.JunkControl;
@@ -25,6 +26,7 @@ internal sealed class Logins(
     /// <param name="slot">Where the connection keeps its security context between the steps of an exchange.</param>
     public async ValueTask<SaslAnswer> AskAsync(string protocol, SaslStep.Question question, ContextSlot slot)
     {
+        using var wait = CommandWaits.Begin(WaitKind.Password);
         SaslAnswer answer;
         try
         {

@@ -24,6 +24,9 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     private bool _isRecorded;
     private int _failures;
 
+    /// <summary>The last answer is a temporary failure because the account is locked or being moved.</summary>
+    private bool _isStopped;
+
     private SourceKey Source => session.Connection.Forwarded is { } address
         ? SourceKey.Of(address.GetAddressBytes()) : session.Connection.Source;
 
@@ -39,6 +42,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         {
             _name = LogonName.Of(name);
             _user = name;
+            session.Transcript?.ClaimUser(name);
         }
 
         if (_isTrying && !BeginsAttempt(question))
@@ -92,6 +96,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         if (_isTrying)
         {
             session.Connection.Login = new(user, protocol);
+            session.Transcript?.Note($"logged in as {user.Address}");
             services.Login.Logins.Recent.Add(user.Account, protocol, session.Connection.LoginAddress);
 
             // A master who looks into a mailbox does not show its Junk folder to the user.
@@ -123,6 +128,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         {
             // Too many logins have failed, so return a temporary failure without checking the password.
             Trace("too many logins have failed before");
+            session.Timer.Excuse();
             then(new SaslAnswer.Unavailable());
         }
         else
@@ -141,11 +147,17 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
                 _isRecorded = true;
             }
 
+            if (_isStopped)
+            {
+                session.Timer.Excuse();
+            }
+
             then(answer);
         });
 
     private async ValueTask<SaslAnswer> AskAsync(SaslStep.Question question, ContextSlot context)
     {
+        _isStopped = false;
         var name = LoginName.In(question);
         var answer = await services.Login.Logins.AskAsync(protocol, name?.ForPerson(question) ?? question, context)
             .ConfigureAwait(false);
@@ -167,6 +179,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         else if (await StopAtObstacleAsync(answer, name).ConfigureAwait(false) is { } stopped)
         {
             answer = stopped;
+            _isStopped = true;
         }
         else if (ProtocolSwitch.Refuse(answer, ProtocolSwitch.Of(protocol)) is { } refusal)
         {
@@ -175,6 +188,7 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         else if (ProtocolSwitch.IsClosed(answer, ProtocolSwitch.Of(protocol)))
         {
             answer = new SaslAnswer.Unavailable();
+            _isStopped = true;
         }
         else if (name is { Mailbox: not null } wanted && answer.FindUser() is { } user)
         {
@@ -225,8 +239,11 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     private void Forget() =>
         (_name, _user, _why, _judged, _isTrying) = (null, "", null, default, false);
 
-    private void Trace(string reason) =>
+    private void Trace(string reason)
+    {
         services.Login.Failures.Add(protocol, EdgeText.Of(session.Connection.LoginAddress), _user, reason);
+        session.Transcript?.Note($"login failed: {reason}");
+    }
 
     private static bool BeginsAttempt(SaslStep.Question question) =>
         question is SaslStep.CheckPassword or SaslStep.FindKeys or SaslStep.CheckToken

@@ -3,6 +3,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Frontend.Edge.Insight;
 using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.ManageSieve;
@@ -27,6 +28,10 @@ internal sealed class ManageSieveDriver(
     public int LineOctetsMax => ManageSieveSession.LineBytesMax;
 
     public bool IsBusy => session.IsInCommand;
+
+    public bool IsInCommand => session.IsInCommand || session.IsAuthenticating;
+
+    public string CommandName => session.CommandName;
 
     public long Commands { get; private set; }
 
@@ -200,6 +205,11 @@ internal sealed class ManageSieveDriver(
                 LoginAdmission.Unavailable => "Logins are not possible now; try again later",
                 _ => null,
             };
+            if (admission == LoginAdmission.TooMany)
+            {
+                turns.Timer.Excuse();
+            }
+
             session.Admitted(refusal, _effects.List);
             turns.Connection.InactivityTimeout =
                 refusal is null ? binding.AuthenticatedTimeout : binding.Edge.InactivityTimeout;
@@ -218,6 +228,12 @@ internal sealed class ManageSieveDriver(
         if (reply.Class is { } name)
         {
             services.Metrics.Replied(Protocol, name);
+            turns.Timer.Replied(reply switch
+            {
+                { Class: "ok" } => CommandResult.Ok,
+                _ when reply.Bytes.Span.StartsWith("NO (TRYLATER)"u8) => CommandResult.Failed,
+                _ => CommandResult.Refused,
+            });
         }
     }
 }

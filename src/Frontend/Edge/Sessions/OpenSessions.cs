@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using MailCluster.Admin.Nodes;
 using MailCluster.Admin.Sessions;
+using MailCluster.Frontend.Edge.Insight;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Options;
@@ -13,8 +14,8 @@ namespace MailCluster.Frontend.Edge.Sessions;
 /// Lists and ends the sessions that a user has on this node. It searches the open connections for each question, so a
 /// login has nothing to register.
 /// </summary>
-internal sealed class OpenSessions(IdleClock connections, HttpSessions streams, MailClusterOptions options)
-    : INodeAnswerer
+internal sealed class OpenSessions(
+    IdleClock connections, HttpSessions streams, SessionIds ids, MailClusterOptions options) : INodeAnswerer
 {
     private const int ListedMax = 1000;
 
@@ -38,8 +39,7 @@ internal sealed class OpenSessions(IdleClock connections, HttpSessions streams, 
         return JsonSerializer.Serialize(answer, SessionJson.Default.NodeSessions);
     }
 
-    private string IdOf(ClientConnection connection) =>
-        string.Create(CultureInfo.InvariantCulture, $"{options.Node.Name}-{connection.Id}");
+    private string IdOf(ClientConnection connection) => ids.Of(connection.Id);
 
     private string IdOf(HttpSession stream) =>
         string.Create(CultureInfo.InvariantCulture, $"{options.Node.Name}-h{stream.Id}");

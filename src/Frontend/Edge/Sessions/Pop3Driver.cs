@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Frontend.Edge.Insight;
 using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -36,6 +37,10 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
     /// for an idle one, because nobody accepts mail meanwhile.
     /// </summary>
     public bool IsBusy => services.IsSingleNode ? session.HasUnfinishedWork : session.IsAuthenticated;
+
+    public bool IsInCommand => session.State == Pop3States.Sasl;
+
+    public string CommandName => session.CommandName == Pop3CommandTable.SaslName ? "AUTH" : session.CommandName;
 
     public long Commands { get; private set; }
 
@@ -102,6 +107,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
                 Send(send);
                 break;
             case Pop3Effect.SendListing listing:
+                turns.Timer.Replied(CommandResult.Ok);
                 turns.Send(new ListingOut(session.NewListing(listing.Kind)), static () => { });
                 break;
             case Pop3Effect.OpenMaildrop:
@@ -149,6 +155,15 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
     private static ReadAhead NewReadAhead(EdgeServices services, IBodyStore bodies) =>
         new(bodies, services.IsSingleNode ? null : new(services.Pop3.Maildrops, services.Time));
 
+    /// <summary>Returns null for a SASL challenge.</summary>
+    private static CommandResult? ResultOf(Pop3Reply reply) => reply.Wire.Span switch
+    {
+        [(byte)'+', (byte)' ', ..] => null,
+        _ when reply.IsOk => CommandResult.Ok,
+        var line when line.StartsWith("-ERR [SYS/TEMP]"u8) => CommandResult.Failed,
+        _ => CommandResult.Refused,
+    };
+
     private void Answer(Pop3Answer answer)
     {
         session.Answer(answer, _effects.List);
@@ -163,6 +178,12 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
     private void Write(Pop3Reply reply)
     {
         turns.Connection.Output.Write(reply.Wire.Span);
+        turns.Transcript?.Server(reply.Wire.Span);
+        if (ResultOf(reply) is { } result)
+        {
+            turns.Timer.Replied(result);
+        }
+
         services.Metrics.Replied(Protocol, reply.IsOk ? "ok" : "err");
     }
 
@@ -240,6 +261,9 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
             if (verdict == SendVerdict.Sent)
             {
                 Write(session.MessageFollows(send.Entry));
+
+                // The result stays unless the whole message is sent.
+                turns.Timer.Replied(CommandResult.Aborted);
                 turns.Send(message, Sent);
             }
             else
@@ -252,6 +276,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
 
     private void Sent()
     {
+        turns.Timer.Replied(CommandResult.Ok);
         Messages++;
         services.Metrics.MessageSent(_message!.Octets);
         if (_isWhole)

@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using MailCluster.Frontend.Edge.Insight;
 using MailCluster.Shared;
 
 namespace MailCluster.Frontend.Edge.Sessions;
@@ -12,6 +13,11 @@ internal sealed partial class SessionActor
     /// <returns>False if the input has to wait for the check, or the session is ending.</returns>
     private bool CheckLogin(in ReadResult read)
     {
+        if (_incoming is null && !read.Buffer.IsEmpty)
+        {
+            _timer.Prepare(Recorder);
+        }
+
         var isAllowed = false;
         Ask(_services.Login.Watch.CheckAsync(_connection.Login!), end =>
         {
@@ -76,6 +82,7 @@ internal sealed partial class SessionActor
 
     private void SendLastLine(ConnectionEndReason why)
     {
+        EndCommand(why);
         (_whenFlushed, _incoming, _whenTransferred) = (null, null, null);
         _driver!.TimedOut(why);
         while (_ended is null && _driver.CarryOut())
@@ -114,5 +121,25 @@ internal sealed partial class SessionActor
         _awaited.End();
         _phase = SessionPhase.Closed;
         Context.Stop(Self);
+        EndCommand(_ended.Value);
+        Transcript?.Note($"ended: {_ended}");
+    }
+
+    /// <summary>Records the command that is running when the session ends, if there is one.</summary>
+    private void EndCommand(ConnectionEndReason why)
+    {
+        if (why == ConnectionEndReason.ServerFault)
+        {
+            _timer.Replied(CommandResult.Failed);
+        }
+        else if (why == ConnectionEndReason.Draining)
+        {
+            _timer.Excuse();
+        }
+
+        if (_driver is not null)
+        {
+            _timer.End(Recorder, _driver, _connection);
+        }
     }
 }

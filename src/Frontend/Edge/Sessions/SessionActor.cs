@@ -1,5 +1,7 @@
 using System.IO.Pipelines;
 using Akka.Actor;
+using MailCluster.Actors.Timing;
+using MailCluster.Frontend.Edge.Insight;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Options;
 using MailCluster.Intake;
@@ -34,6 +36,8 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
     private Action? _whenTransferred;
     private Action? _whenFlushed;
     private ReplyFlush _replies;
+    private CommandTimer _timer;
+    private SessionTranscript? _transcript;
     private CancellationTokenSource? _stopWaiting;
     private CancellationTokenRegistration _gone;
     private ConnectionEndReason? _ended;
@@ -55,8 +59,34 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
 
     ClientConnection ISessionTurns.Connection => _connection;
 
-    /// <summary>Handles the message for the current phase, then keeps working until it has to wait.</summary>
+    ref CommandTimer ISessionTurns.Timer => ref _timer;
+
+    public SessionTranscript? Transcript =>
+        _transcript = SessionTranscript.For(_connection, _services.Insight, _transcript);
+
+    private CommandRecorder Recorder => _services.Insight.Commands;
+
+    /// <summary>The actor runs on the thread of its sender, which may be working for another command.</summary>
     protected override void OnReceive(object message)
+    {
+        var outer = CommandWaits.Current;
+        _timer.Resume();
+        try
+        {
+            Handle(message);
+            if (_awaited.Now != Waiting.ForAnswer)
+            {
+                _timer.WaitForClient(Recorder);
+            }
+        }
+        finally
+        {
+            CommandWaits.Current = outer;
+        }
+    }
+
+    /// <summary>Handles the message for the current phase, then keeps working until it has to wait.</summary>
+    private void Handle(object message)
     {
         try
         {
@@ -206,9 +236,13 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
                 Read();
                 _replies.FlushWhileReading(_connection, _awaited);
             }
-            else if (!_driver!.CarryOut() && Flush())
+            else if (!_driver!.CarryOut())
             {
-                Read();
+                _timer.EndIfAnswered(Recorder, _driver, _connection);
+                if (Flush())
+                {
+                    Read();
+                }
             }
         }
     }
@@ -246,7 +280,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
         else
         {
             _connection.Login?.IsAccessFresh = false;
-            var isAll = _lines.Take(ref buffer, _driver!, _connection, _services.Time);
+            var isAll = _lines.Take(ref buffer, _driver!, this, Recorder);
             // Mark a partial line as examined, so that the next read waits. Unprocessed lines must be read again.
             _connection.Input.AdvanceTo(buffer.Start, isAll ? buffer.End : buffer.Start);
             if (isAll && read.IsCompleted)
@@ -306,6 +340,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
 
     private void EndTransfer()
     {
+        Transcript?.EndTransfer(isIncoming: _incoming is not null);
         var then = _whenTransferred!;
         (_incoming, _outgoing, _whenTransferred) = (null, null, null);
         then();
@@ -360,6 +395,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
 
     public void Receive(IIncoming octets, Action then)
     {
+        Transcript?.BeginTransfer();
         (_incoming, _whenTransferred) = (octets, then);
         if (octets.Take(default, out _))
         {
@@ -368,7 +404,17 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
         }
     }
 
-    public void Send(IOutgoing octets, Action then) => (_outgoing, _whenTransferred) = (octets, then);
+    public void Send(IOutgoing octets, Action then)
+    {
+        // The driver has given a long reply to the transcript, like a short one.
+        if (octets is not OctetsOut)
+        {
+            Transcript?.BeginTransfer();
+        }
+
+        _outgoing = octets;
+        _whenTransferred = then;
+    }
 
     public void Wake() => _self.Tell(Signal.Wakeup, ActorRefs.NoSender);
 
@@ -396,6 +442,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
             }
 
             _connection.Secure(tls);
+            Transcript?.Note($"{_connection.Tls!.Protocol} is active");
             then();
         });
     }

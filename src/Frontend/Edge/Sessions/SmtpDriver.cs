@@ -1,5 +1,6 @@
 using System.Buffers;
 using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Frontend.Edge.Insight;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Wire;
@@ -18,6 +19,10 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
     public int LineOctetsMax => session.LineOctetsMax;
 
     public bool IsBusy => session.InTransaction;
+
+    public bool IsInCommand => session.State == SmtpStates.Sasl;
+
+    public string CommandName => session.CommandName == SmtpCommandTable.SaslName ? "AUTH" : session.CommandName;
 
     public long Commands { get; private set; }
 
@@ -66,6 +71,12 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         while (_effects.TryTake(out SmtpEffect.Reply? reply))
         {
             turns.Connection.Output.Write(reply.Value.Wire.Span);
+            turns.Transcript?.Server(reply.Value.Wire.Span);
+            if (ResultOf(reply.Value) is { } result)
+            {
+                turns.Timer.Replied(result);
+            }
+
             services.Metrics.Replied(
                 Protocol, reply.Value.Code switch { < 300 => "2", < 400 => "3", < 500 => "4", _ => "5" });
             if (reply.Value.IsError)
@@ -118,6 +129,18 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         _login.Abandon();
         Mail.Discard();
     }
+
+    /// <summary>
+    /// Returns null for a reply that asks for more input. Most temporary refusals are a matter of policy, such as
+    /// greylisting or a full mailbox, and are no failure of the server.
+    /// </summary>
+    private static CommandResult? ResultOf(SmtpReply reply) => reply switch
+    {
+        { Code: < 300 } => CommandResult.Ok,
+        { Code: < 400 } => null,
+        { Code: 454 } or { Enhanced: "4.3.0" or "4.3.1" } => CommandResult.Failed,
+        _ => CommandResult.Refused,
+    };
 
     private void Answer(SmtpAnswer answer)
     {

@@ -1,0 +1,133 @@
+using MailCluster.Actors.Timing;
+using MailCluster.Frontend.Edge.Sessions;
+
+namespace MailCluster.Frontend.Edge.Insight;
+
+/// <summary>
+/// Times the commands of one session, from the first line until the last reply is written. It is a struct that takes
+/// its dependencies as arguments, so it costs an idle connection little, and a command that is answered from memory
+/// allocates nothing.
+/// </summary>
+internal struct CommandTimer
+{
+    private CommandWaits? _waits;
+    private long _start;
+    private int _count;
+    private CommandResult? _result;
+    private bool _isRunning;
+    private bool _isExcused;
+    private bool _isWaitingForClient;
+
+    /// <summary>Starts the clock before a command's first line is taken, if the login must be checked first.</summary>
+    public void Prepare(CommandRecorder recorder)
+    {
+        Start(recorder);
+        CountWaits(recorder);
+    }
+
+    /// <summary>Call it before each line. A line that continues a command changes nothing.</summary>
+    public void TakeLine(CommandRecorder recorder)
+    {
+        Start(recorder);
+        _count = Math.Max(_count, 1);
+    }
+
+    /// <summary>Records that the running command stands for several pipelined ones.</summary>
+    public void TakeBatch(int commands) => _count = commands;
+
+    /// <summary>Records the result. Outside a command, such as for the greeting, it does nothing.</summary>
+    public void Replied(CommandResult result)
+    {
+        if (_count > 0)
+        {
+            _result = result;
+        }
+    }
+
+    /// <summary>Makes a temporary failure count as a refusal, because a rule or a drain is its cause.</summary>
+    public void Excuse() => _isExcused = _count > 0;
+
+    /// <summary>Call it before the running command starts anything that it may wait for.</summary>
+    public void CountWaits(CommandRecorder recorder)
+    {
+        if (_isRunning)
+        {
+            _waits ??= recorder.BeginWaits(_start);
+            CommandWaits.Current = _waits;
+        }
+    }
+
+    /// <summary>Call it when the session's actor begins to handle a message.</summary>
+    public void Resume()
+    {
+        CommandWaits.Current = _waits;
+        if (_isWaitingForClient)
+        {
+            _isWaitingForClient = false;
+            _waits!.SetWaitingForClient(false);
+        }
+    }
+
+    /// <summary>Stops the clock until <see cref="Resume"/>, during a wait for the client or a tarpit.</summary>
+    public void WaitForClient(CommandRecorder recorder)
+    {
+        if (_isRunning)
+        {
+            _isWaitingForClient = true;
+            _waits ??= recorder.BeginWaits(_start);
+            _waits.SetWaitingForClient(true);
+        }
+    }
+
+    /// <summary>Ends the command unless it needs more input. Call it when the driver has nothing left to do.</summary>
+    public void EndIfAnswered(CommandRecorder recorder, IProtocolDriver driver, ClientConnection connection)
+    {
+        if (_count == 0 || driver.IsInCommand)
+        {
+            return;
+        }
+
+        // A line without a reply is no command, such as an empty line in IMAP.
+        _count = _result is null ? 0 : _count;
+        End(recorder, driver, connection);
+    }
+
+    /// <summary>Ends the running command, if there is one. Without a reply, it counts as aborted.</summary>
+    public void End(CommandRecorder recorder, IProtocolDriver driver, ClientConnection connection)
+    {
+        if (!_isRunning)
+        {
+            return;
+        }
+
+        var duration = _waits?.End() ?? recorder.Time.GetElapsedTime(_start);
+        var result = _result ?? CommandResult.Aborted;
+        if (_isExcused && result == CommandResult.Failed)
+        {
+            result = CommandResult.Refused;
+        }
+
+        var command = new EndedCommand(
+            connection.Binding.Edge.Protocol, driver.CommandName, result, duration, connection.LastUser,
+            connection.LoginAddress, connection.Id)
+        {
+            Count = _count,
+            Waits = _waits,
+        };
+        this = default;
+        CommandWaits.Current = null;
+        if (command.Count > 0)
+        {
+            recorder.Record(command);
+        }
+    }
+
+    private void Start(CommandRecorder recorder)
+    {
+        if (!_isRunning)
+        {
+            _isRunning = true;
+            _start = recorder.Time.GetTimestamp();
+        }
+    }
+}

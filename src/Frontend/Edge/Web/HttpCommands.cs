@@ -1,0 +1,59 @@
+using System.Net;
+using MailCluster.Actors.Timing;
+using MailCluster.Admin.Web;
+using MailCluster.Frontend.Edge.Insight;
+
+namespace MailCluster.Frontend.Edge.Web;
+
+/// <summary>Times each request of JMAP and DAV as one command.</summary>
+internal sealed class HttpCommands(CommandRecorder recorder)
+{
+    /// <summary>Wraps a protocol's handler, which describes each request in its <see cref="HttpCommand"/>.</summary>
+    public RequestDelegate Time(string protocol, RequestDelegate handler) => http => RunAsync(protocol, handler, http);
+
+    private static CommandResult ResultOf(HttpContext http, HttpCommand command, bool hasThrown)
+    {
+        var status = http.Response.StatusCode;
+        var isUnavailable = status is StatusCodes.Status500InternalServerError
+            or StatusCodes.Status503ServiceUnavailable;
+        if (command.HasFailed || (isUnavailable && !command.IsRefused))
+        {
+            return CommandResult.Failed;
+        }
+
+        if (hasThrown || http.RequestAborted.IsCancellationRequested)
+        {
+            return CommandResult.Aborted;
+        }
+
+        return command.IsRefused || status >= StatusCodes.Status400BadRequest
+            ? CommandResult.Refused
+            : CommandResult.Ok;
+    }
+
+    private async Task RunAsync(string protocol, RequestDelegate handler, HttpContext http)
+    {
+        var command = new HttpCommand();
+        http.Features.Set(command);
+        var waits = recorder.BeginWaits(recorder.Time.GetTimestamp());
+        CommandWaits.Current = waits;
+        var hasThrown = true;
+        try
+        {
+            await handler(http);
+            hasThrown = false;
+        }
+        catch (Exception e) when (e is not (IOException or OperationCanceledException))
+        {
+            command.HasFailed = true;
+            throw;
+        }
+        finally
+        {
+            var client = http.Connection.RemoteIpAddress ?? IPAddress.None;
+            var result = ResultOf(http, command, hasThrown);
+            var duration = waits.End();
+            recorder.Record(new(protocol, command.Name, result, duration, command.User, client, 0) { Waits = waits });
+        }
+    }
+}

@@ -1,0 +1,93 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.RoundTrips;
+using Xunit;
+
+namespace MailCluster.Frontend.Tests.Insight;
+
+public sealed class SqliteInsightNode() : InsightNode(isCluster: false);
+
+public sealed class PostgresInsightNode() : InsightNode(isCluster: true);
+
+/// <summary>A node on which all protocols take passwords without TLS, so that a test can type the commands.</summary>
+public abstract class InsightNode(bool isCluster) : ManagedNode(isCluster)
+{
+    private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    public Uri Web => new($"http://{Running.Node.Listeners.First(one => one.Binding == "web").Endpoint}");
+
+    public static string Base64(string text) => Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
+
+    /// <summary>Returns how many commands of one kind the node has timed, and the sum of their seconds.</summary>
+    public async Task<(int Count, double Seconds)> TimedAsync(string protocol, string command, string result)
+    {
+        using var http = Running.Client();
+        var lines = (await http.GetStringAsync("/metrics", Cancelled)).Split('\n');
+        double Value(string part)
+        {
+            var start = $"mailcluster_command_duration_seconds_{part}"
+                + $"{{command=\"{command}\",protocol=\"{protocol}\",result=\"{result}\"}} ";
+            var line = Array.Find(lines, line => line.StartsWith(start, StringComparison.Ordinal));
+            return line is null ? 0 : double.Parse(line.AsSpan(start.Length), CultureInfo.InvariantCulture);
+        }
+
+        return ((int)Value("count"), Value("sum"));
+    }
+
+    /// <summary>Waits until the node has timed exactly this many commands of one kind.</summary>
+    public async Task AssertTimedAsync(int count, string protocol, string command, string result)
+    {
+        await UntilAsync(async () => (await TimedAsync(protocol, command, result)).Count >= count, command);
+        Assert.Equal(count, (await TimedAsync(protocol, command, result)).Count);
+    }
+
+    /// <summary>Waits for a line of the log that has the event and contains the text.</summary>
+    public async Task<JsonElement> LoggedAsync(int id, string text)
+    {
+        string? found = null;
+        await UntilAsync(
+            () =>
+            {
+                var lines = Encoding.UTF8.GetString(Running.Log!.ToArray()).Split('\n')[..^1];
+                found = Array.FindLast(lines, line => line.Contains($"\"event\":{id},", StringComparison.Ordinal)
+                    && line.Contains(text, StringComparison.Ordinal));
+                return Task.FromResult(found is not null);
+            },
+            text);
+        return JsonElement.Parse(found!);
+    }
+
+    internal static async Task UntilAsync(Func<Task<bool>> isDone, string what)
+    {
+        for (var attempt = 0; !await isDone(); attempt++)
+        {
+            Assert.True(attempt < 3000, $"Waited in vain for: {what}");
+            await Task.Delay(TimeSpan.FromMilliseconds(20), TimeProvider.System, Cancelled);
+        }
+    }
+
+    internal async Task<LineClient> ImapAsync(string user, RunningNode? node = null)
+    {
+        var imap = new LineClient(node ?? Running, "imap");
+        await imap.ReadAsync("* OK");
+        await imap.ImapAsync($"LOGIN {user} \"{Password}\"");
+        return imap;
+    }
+
+    protected override void Configure(Dictionary<string, string> settings)
+    {
+        settings["Log:Format"] = "Json";
+        settings["Imap:LoginType"] = "PlainTextLogin";
+        settings["Pop3:LoginType"] = "PlainTextLogin";
+        settings["Sieve:LoginType"] = "PlainTextLogin";
+        settings["Sieve:Bindings:0:Name"] = "sieve";
+        settings["Sieve:Bindings:0:Endpoint"] = "127.0.0.1:0";
+        settings["Smtp:Bindings:1:RequireTlsForPlaintextAuth"] = "false";
+        settings["Dav:AllowPlainHttp"] = "true";
+        settings["Jmap:Enabled"] = "true";
+        settings["Jmap:AllowPlainHttp"] = "true";
+        settings["Accounts:MaxLogonDelay"] = "00:00:00";
+    }
+}
