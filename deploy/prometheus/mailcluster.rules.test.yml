@@ -410,3 +410,42 @@ tests:
               summary: The database does not own its bucket
               description: "New bodies fill the database. Run `mailcluster store status` for the reason. A restored or moved database needs `mailcluster store claim`."
               runbook_url: docs/object-storage.md#when-the-object-store-fails
+  - name: IMAP commands fail, while SMTP only refuses and ManageSieve is nearly unused
+    interval: 1m
+    input_series:
+      - { series: 'mailcluster_command_duration_seconds_count{protocol="imap",result="ok"}', values: "0+900x20" }
+      - { series: 'mailcluster_command_duration_seconds_count{protocol="imap",result="failed"}', values: "0+100x20" }
+      - { series: 'mailcluster_command_duration_seconds_count{protocol="smtp",result="refused"}', values: "0+900x20" }
+      - { series: 'mailcluster_command_duration_seconds_count{protocol="smtp",result="failed"}', values: "0+9x20" }
+      - { series: 'mailcluster_command_duration_seconds_count{protocol="sieve",result="failed"}', values: "0+0.5x20" }
+    alert_rule_test:
+      - { eval_time: 4m, alertname: MailClusterCommandsFail, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: MailClusterCommandsFail
+        exp_alerts:
+          - exp_labels: { severity: critical, protocol: imap }
+            exp_annotations:
+              summary: 10% of the imap commands fail
+              description: The server cannot do these commands. Wrong passwords and other refusals do not count. Check /health/ready.
+              runbook_url: docs/troubleshooting.md#commands-fail
+  - name: a tenth of the IMAP commands are slow, and a hundredth of those of POP3
+    interval: 1m
+    input_series:
+      - { series: 'mailcluster_command_duration_seconds_bucket{protocol="imap",le="2.5"}', values: "0+900x20" }
+      - { series: 'mailcluster_command_duration_seconds_bucket{protocol="imap",le="5"}', values: "0+1000x20" }
+      - { series: 'mailcluster_command_duration_seconds_bucket{protocol="imap",le="+Inf"}', values: "0+1000x20" }
+      - { series: 'mailcluster_command_duration_seconds_count{protocol="imap"}', values: "0+1000x20" }
+      - { series: 'mailcluster_command_duration_seconds_bucket{protocol="pop3",le="2.5"}', values: "0+990x20" }
+      - { series: 'mailcluster_command_duration_seconds_bucket{protocol="pop3",le="5"}', values: "0+1000x20" }
+      - { series: 'mailcluster_command_duration_seconds_bucket{protocol="pop3",le="+Inf"}', values: "0+1000x20" }
+      - { series: 'mailcluster_command_duration_seconds_count{protocol="pop3"}', values: "0+1000x20" }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: MailClusterCommandsSlow, exp_alerts: [] }
+      - eval_time: 15m
+        alertname: MailClusterCommandsSlow
+        exp_alerts:
+          - exp_labels: { severity: warning, protocol: imap }
+            exp_annotations:
+              summary: One in twenty imap commands takes longer than 3.75s
+              description: Users notice this. The slow log (event 1040) says what the commands wait for.
+              runbook_url: docs/troubleshooting.md#mail-is-slow

@@ -180,6 +180,28 @@ groups:
         annotations:
           summary: "More than 20 % of the SMTP replies from {{ $labels.instance }} are temporary failures (4xx)"
           description: Either rate limits are holding back a flood, or the store is not responding. The reason label of the refusal metrics shows which.
+      - alert: MailClusterCommandsFail
+        # The second condition keeps a few failures on a quiet protocol from firing it.
+        expr: >-
+          sum by (protocol) (rate(mailcluster_command_duration_seconds_count{result="failed"}[5m]))
+          / sum by (protocol) (rate(mailcluster_command_duration_seconds_count[5m])) > 0.05
+          and sum by (protocol) (increase(mailcluster_command_duration_seconds_count{result="failed"}[5m])) >= 5
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the {{ $labels.protocol }} commands fail"
+          description: The server cannot do these commands. Wrong passwords and other refusals do not count. Check /health/ready.
+          runbook_url: docs/troubleshooting.md#commands-fail
+      - alert: MailClusterCommandsSlow
+        expr: >-
+          histogram_quantile(0.95, sum by (protocol, le) (rate(mailcluster_command_duration_seconds_bucket[5m]))) > 2.5
+          and sum by (protocol) (increase(mailcluster_command_duration_seconds_count[5m])) >= 100
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "One in twenty {{ $labels.protocol }} commands takes longer than {{ $value | humanizeDuration }}"
+          description: Users notice this. The slow log (event 1040) says what the commands wait for.
+          runbook_url: docs/troubleshooting.md#mail-is-slow
       - alert: MailClusterMailboxesReload
         expr: rate(mailcluster_mailbox_reloads_total[10m]) > 0.1
         for: 10m
