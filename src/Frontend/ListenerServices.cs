@@ -1,9 +1,9 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Accept;
+using MailCluster.Frontend.Edge.Insight;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Edge.Tls;
@@ -30,7 +30,7 @@ internal static class ListenerServices
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<ResourceWatch>>())
         {
             ReleaseWhileShort = () => ProcessHeaps.ReleaseNearLimit(lease),
-            Looked = provider.GetRequiredService<NodePauses>().Tick,
+            Looked = provider.GetRequiredService<CommandRecorder>().Tick,
         });
         services.AddInsight();
         services.AddSingleton(options.BackPressure).AddSingleton(NewOverloadGate).AddSingleton<ConnectionAdmission>();

@@ -40,9 +40,12 @@ public sealed class RedactorTests
     [InlineData("LOGIN ann secret", "<unknown command>")]
     [InlineData("a AUTHENTICATE OAUTHBEARER bixhPQ==", "a AUTHENTICATE OAUTHBEARER <hidden>")]
     [InlineData("a SETMETADATA \"\" (/private/devicetoken \"t\")", "a SETMETADATA <hidden>")]
-    [InlineData("a SEARCH UNSEEN (body  salary) SINCE 1-Feb-2026", "a SEARCH UNSEEN (body <hidden> SINCE 1-Feb-2026")]
-    [InlineData("a SEARCH OR TEXT \"a \\\" b\" HEADER X-Key k", "a SEARCH OR TEXT <hidden> HEADER <hidden> <hidden>")]
-    [InlineData("a SEARCH SUBJECT \"never closed \\", "a SEARCH SUBJECT <hidden>")]
+    [InlineData("a SEARCH (UNSEEN) SINCE 1-Feb-2026 1:*", "a SEARCH (UNSEEN) SINCE 1-Feb-2026 1:*")]
+    [InlineData("a SEARCH UNSEEN subject all 12345 of it", "a SEARCH UNSEEN subject <hidden>")]
+    [InlineData("a SEARCH OR(SUBJECT secret)(FROM x)", "a SEARCH OR(SUBJECT <hidden>")]
+    [InlineData("a SEARCH X-GM-RAW secret", "a SEARCH <hidden>")]
+    [InlineData("a UID SORT (DATE) UTF-8 \"secret\"", "a UID SORT (DATE) UTF-8 <hidden>")]
+    [InlineData("a ID (\"x-token\" \"secret\" \"name\" \"K-9\")", "a ID name=\"K-9\" <hidden>")]
     [InlineData("done", "done")]
     public void An_imap_command_shows_no_credential_and_no_search_term(string line, string shown) =>
         Assert.Equal(shown, new ImapRedactor().Command(Bytes(line)));
@@ -58,6 +61,27 @@ public sealed class RedactorTests
         Assert.Equal("<hidden> NOOP", imap.Command("b NOOP"u8));
         imap.Reply("b OK Done\r\n"u8);
         Assert.Equal("c SELECT INBOX", imap.Command("c SELECT INBOX"u8));
+    }
+
+    [Fact]
+    public void Message_text_after_an_append_with_a_short_literal_is_hidden_even_if_a_line_of_it_succeeds()
+    {
+        var imap = new ImapRedactor();
+        imap.Command("a1 APPEND INBOX {5}"u8);
+        imap.Reply("a1 OK Done\r\n"u8);
+        Assert.Equal("<hidden> CHECK", imap.Command("Please check"u8));
+        Assert.Equal(["<hidden> OK Done"], imap.Reply("Please OK Done\r\n"u8));
+        Assert.Equal("<hidden> SELECT <hidden>", imap.Command("2 select items"u8));
+    }
+
+    [Fact]
+    public void Message_text_after_a_refused_data_is_hidden_until_its_dot()
+    {
+        var smtp = new SmtpRedactor();
+        smtp.Command("Subject: secret"u8);
+        Assert.Equal("MAIL <hidden>", smtp.Command("Mail from: my lawyer"u8));
+        smtp.Command("."u8);
+        Assert.Equal("MAIL FROM:<>", smtp.Command("MAIL FROM:<>"u8));
     }
 
     [Fact]
@@ -101,7 +125,7 @@ public sealed class RedactorTests
     {
         string[] pieces =
             ["a ", "* ", "LOGIN", "SEARCH ", "UID ", "AUTH ", "TOP ", " ", "\"", "\\", "{3}", "{99999999999999999999}",
-                "\r\n", "\0", "\e", "é", "BODY ", "(", "+ "];
+                "\r\n", "\0", "\e", "é", "BODY ", "(", "+ ", "a ID ", "a APPEND ", "name ", "a SEARCH "];
         var random = new Random(1);
         LineRedactor[] redactors = [new SmtpRedactor(), new Pop3Redactor(), new ImapRedactor()];
         for (var round = 0; round < 5000; round++)

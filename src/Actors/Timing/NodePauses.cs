@@ -19,13 +19,15 @@ internal sealed class NodePauses(TimeProvider time)
 
     public TimeProvider Time => time;
 
-    public void Tick()
+    /// <returns>The length of the pause that has just ended, or zero.</returns>
+    public TimeSpan Tick()
     {
         lock (_gate)
         {
             var now = time.GetTimestamp();
-            NotePause(now);
+            var wasPaused = NotePause(now);
             _nextTick = After(now, TickInterval);
+            return wasPaused ? time.GetElapsedTime(_pauseStart, _pauseEnd) : TimeSpan.Zero;
         }
     }
 
@@ -48,13 +50,16 @@ internal sealed class NodePauses(TimeProvider time)
         }
     }
 
-    private void NotePause(long now)
+    private bool NotePause(long now)
     {
         if (_nextTick is { } due && time.GetElapsedTime(due, now) >= PauseMin)
         {
             _pauseStart = due;
             _pauseEnd = now;
+            return true;
         }
+
+        return false;
     }
 
     private long After(long timestamp, TimeSpan interval) =>

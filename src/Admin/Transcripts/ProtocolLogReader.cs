@@ -13,14 +13,18 @@ internal sealed class ProtocolLogReader(Terminal terminal, AdminClient client, s
 
     private readonly HashSet<string> _silentNodes = [];
     private string? _after;
+    private DateTimeOffset _ends;
+    private bool _isRetrying;
 
     public bool PrintsJson { get; init; }
 
     public async Task FollowAsync(CancellationToken cancellationToken)
     {
-        while (await PrintNewLinesAsync(cancellationToken))
+        var isRunning = await PrintNewLinesAsync(cancellationToken);
+        while (isRunning)
         {
             await Task.Delay(PollInterval, TimeProvider.System, cancellationToken);
+            isRunning = await PollAsync(cancellationToken);
         }
     }
 
@@ -30,16 +34,19 @@ internal sealed class ProtocolLogReader(Terminal terminal, AdminClient client, s
         List<ProtocolLineView> lines = [];
         ProtocolLinesView page;
         var pages = 0;
+        var after = _after;
         do
         {
-            var query = new UrlQuery(path).Add("after", _after);
+            var query = new UrlQuery(path).Add("after", after);
             page = await client.GetAsync(query, ProtocolLogJson.Default.ProtocolLinesView, cancellationToken);
-            _after = page.Next;
+            after = page.Next;
             lines.AddRange(page.Lines);
             Warn(page);
         }
         while (page.HasMore && ++pages < PagesMax);
 
+        _after = after;
+        _ends = page.Log.Ends;
         foreach (var line in lines.OrderBy(static line => line.Time))
         {
             Print(line);
@@ -47,6 +54,27 @@ internal sealed class ProtocolLogReader(Terminal terminal, AdminClient client, s
 
         await terminal.Output.FlushAsync(cancellationToken);
         return page.Log.Running;
+    }
+
+    /// <summary>The node may be restarting, so a failure ends the command only when the log's time is over.</summary>
+    private async Task<bool> PollAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            var isRunning = await PrintNewLinesAsync(cancellationToken);
+            _isRetrying = false;
+            return isRunning;
+        }
+        catch (CommandException failure) when (failure.MayPass && TimeProvider.System.GetUtcNow() < _ends)
+        {
+            if (!_isRetrying)
+            {
+                terminal.Error.WriteLine($"Warning: The log cannot be read now. Retrying. {failure.Message}");
+            }
+
+            _isRetrying = true;
+            return true;
+        }
     }
 
     private void Print(ProtocolLineView line)

@@ -26,12 +26,13 @@ internal sealed class InspectorChain(
     RecipientRoutes routes, RecipientResolver resolver, IncomingPolicy policy, FeedbackEdge feedback, ClientNames names,
     DeliveryFilters filters, IBodyStore bodies, TimeProvider time, ILogger<MailIntake> log)
 {
+    /// <summary>The reply if an inspector has failed or has run out of time.</summary>
+    public static readonly SmtpReply NotChecked = new(451, "4.7.1", "Message could not be checked, try again later");
+
     /// <summary>
     /// Clients wait 10 minutes for the final reply (RFC 5321 §4.5.3.2.6). This leaves half of that for the commit.
     /// </summary>
     private static readonly TimeSpan TimeMax = TimeSpan.FromMinutes(5);
-
-    private static readonly SmtpReply TimeIsOver = new(451, "4.7.1", "Message could not be checked, try again later");
 
     private static readonly SmtpReply HeaderOutOfReach = new(552, "5.3.4", "Header is too big to be checked");
 
@@ -139,7 +140,7 @@ internal sealed class InspectorChain(
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
-            return new(null, AcceptVerdict.Refused, TimeIsOver);
+            return new(null, AcceptVerdict.Refused, NotChecked);
         }
     }
 

@@ -14,6 +14,12 @@ internal sealed class ImapRedactor : LineRedactor
     /// </summary>
     private bool _isOutOfStep;
 
+    /// <summary>The tag of the last APPEND, or null if there was none.</summary>
+    private string? _appendTag;
+
+    /// <summary>False if the last line's tag is probably the first word of a line of text.</summary>
+    private bool _isTagPlausible = true;
+
     public override string Command(ReadOnlySpan<byte> line)
     {
         if (line.IsEmpty || Ascii.EqualsIgnoreCase(line, "DONE"u8))
@@ -22,7 +28,14 @@ internal sealed class ImapRedactor : LineRedactor
         }
 
         _verb = ImapCommandTable.NameOf(line, out var arguments);
-        _isOutOfStep |= _verb == ImapCommandTable.UnknownName;
+        _ = ImapCommandText.TryReadTag(line, out var tag, out _);
+        _isTagPlausible = IsPlausible(tag);
+        _isOutOfStep |= _verb == ImapCommandTable.UnknownName || !_isTagPlausible;
+        if (_verb == "APPEND" && _isTagPlausible)
+        {
+            _appendTag = tag;
+        }
+
         if (_verb == ImapCommandTable.UnknownName)
         {
             return UnknownCommand;
@@ -38,6 +51,7 @@ internal sealed class ImapRedactor : LineRedactor
         {
             "LOGIN" or "SETMETADATA" => start + HiddenArguments(arguments),
             "AUTHENTICATE" => start + SaslArguments(arguments),
+            "ID" => start + ClientName(arguments),
             "SEARCH" or "SORT" or "THREAD" => start + SearchKeys.Redact(arguments),
             _ => TranscriptText.Escape(line),
         };
@@ -66,7 +80,7 @@ internal sealed class ImapRedactor : LineRedactor
 
         var shownTag = _isOutOfStep ? TranscriptText.Hidden : TranscriptText.Escape(tag);
         var hasFailed = !rest.StartsWith("OK "u8);
-        _isOutOfStep = hasFailed && (_isOutOfStep || _verb == "APPEND");
+        _isOutOfStep = hasFailed ? _isOutOfStep || _verb == "APPEND" : !_isTagPlausible;
         return $"{shownTag} {TranscriptText.Escape(rest)}";
     }
 
@@ -83,4 +97,29 @@ internal sealed class ImapRedactor : LineRedactor
 
         return first;
     }
+
+    /// <summary>Shows the fields of ID that name the client (RFC 2971 §3.3). Others may carry a token.</summary>
+    private static string ClientName(ReadOnlySpan<byte> text)
+    {
+        var arguments = new ImapArguments(text.TrimStart((byte)'('));
+        var shown = new StringBuilder();
+        while (arguments.TryTakeText(out var field) && arguments.TryTakeSpace() && arguments.TryTakeText(out var value))
+        {
+            if (field.ToLowerInvariant() is "name" or "version" or "os" or "os-version" or "vendor")
+            {
+                shown.Append(' ').Append(field).Append("=\"").Append(value).Append('"');
+            }
+
+            _ = arguments.TryTakeSpace();
+        }
+
+        return TranscriptText.Escape(Encoding.UTF8.GetBytes(shown.ToString())) + HiddenArguments(text);
+    }
+
+    /// <summary>
+    /// An APPEND whose literal was counted too short can succeed, and the rest of the message is then read as commands.
+    /// A real tag has a digit, unless the client uses tags of letters, which all have one length.
+    /// </summary>
+    private bool IsPlausible(string tag) => _appendTag is null || tag.Any(char.IsAsciiDigit)
+        || (tag.Length == _appendTag.Length && !_appendTag.Any(char.IsAsciiDigit));
 }

@@ -1,54 +1,58 @@
+using System.Buffers;
+using System.Collections.Frozen;
 using System.Text;
 
 namespace MailCluster.Shared.Transcripts;
 
-/// <summary>Shows how an IMAP search is built, but not what it looks for, because that is text from messages.</summary>
+/// <summary>
+/// Shows an IMAP search up to its first term, because a term is text from messages. Nothing is shown after it, since
+/// clients forget to quote a term of several words.
+/// </summary>
 internal static class SearchKeys
 {
-    /// <summary>Returns the arguments with a leading space. The keys are those of RFC 9051 §6.4.4.</summary>
+    private static readonly SearchValues<byte> Separators = SearchValues.Create(" ()"u8);
+    private static readonly SearchValues<byte> SetCharacters = SearchValues.Create("0123456789,:*$"u8);
+
+    /// <summary>The keys that a term follows (RFC 9051 §6.4.4).</summary>
+    private static readonly FrozenSet<string> TermKeys = Words("BCC BODY CC FROM HEADER SUBJECT TEXT TO");
+
+    private static readonly FrozenSet<string> DateKeys = Words(
+        "BEFORE ON SINCE SENTBEFORE SENTON SENTSINCE SAVEDBEFORE SAVEDON SAVEDSINCE");
+
+    /// <summary>The other words of SEARCH, of SORT and THREAD (RFC 5256), and of their extensions.</summary>
+    private static readonly FrozenSet<string> OtherKeys = Words(
+        "ALL ANSWERED DELETED DRAFT FLAGGED NEW OLD RECENT SEEN UNANSWERED UNDELETED UNDRAFT UNFLAGGED UNSEEN NOT OR "
+        + "KEYWORD UNKEYWORD LARGER SMALLER OLDER YOUNGER MODSEQ UID CHARSET UTF-8 US-ASCII RETURN MIN MAX COUNT SAVE "
+        + "PARTIAL ARRIVAL DATE SIZE REVERSE REFERENCES ORDEREDSUBJECT");
+
+    /// <summary>Returns the arguments with a leading space.</summary>
     public static string Redact(ReadOnlySpan<byte> arguments)
     {
-        var text = new StringBuilder();
-        var terms = 0;
-        var rest = arguments;
-        while (!rest.IsEmpty && text.Length < TranscriptText.LineBytesMax)
+        var previous = "";
+        foreach (var range in arguments.SplitAny(Separators))
         {
-            var word = TakeWord(ref rest);
+            var word = arguments[range];
             if (word.IsEmpty)
             {
                 continue;
             }
 
-            var isHidden = terms > 0 || word.Contains((byte)'"');
-            text.Append(' ').Append(isHidden ? TranscriptText.Hidden : TranscriptText.Escape(word));
-            terms = terms > 0 ? terms - 1 : TermsAfter(word);
+            var key = Encoding.ASCII.GetString(word);
+            if (TermKeys.Contains(previous) || !IsHarmless(word, key, previous))
+            {
+                return $" {TranscriptText.Escape(arguments[..range.Start])}{TranscriptText.Hidden}";
+            }
+
+            previous = key;
         }
 
-        return rest.IsEmpty ? text.ToString() : FormattableString.Invariant($"{text} <{rest.Length} more bytes>");
+        return arguments.IsEmpty ? "" : $" {TranscriptText.Escape(arguments)}";
     }
 
-    /// <summary>Returns how many of the following words are a header name or a search term.</summary>
-    private static int TermsAfter(ReadOnlySpan<byte> word) =>
-        Encoding.ASCII.GetString(word.TrimStart((byte)'(')).ToUpperInvariant() switch
-        {
-            "BCC" or "BODY" or "CC" or "FROM" or "SUBJECT" or "TEXT" or "TO" => 1,
-            "HEADER" => 2,
-            _ => 0,
-        };
+    private static bool IsHarmless(ReadOnlySpan<byte> word, string key, string previous) =>
+        OtherKeys.Contains(key) || TermKeys.Contains(key) || DateKeys.Contains(key) || DateKeys.Contains(previous)
+        || !word.ContainsAnyExcept(SetCharacters);
 
-    /// <summary>Splits off the text before the first space that is not inside a quoted string.</summary>
-    private static ReadOnlySpan<byte> TakeWord(ref ReadOnlySpan<byte> rest)
-    {
-        var isQuoted = false;
-        var end = 0;
-        while (end < rest.Length && (isQuoted || rest[end] != ' '))
-        {
-            isQuoted ^= rest[end] == '"';
-            end += isQuoted && rest[end] == '\\' ? 2 : 1;
-        }
-
-        var word = rest[..Math.Min(end, rest.Length)];
-        rest = end < rest.Length ? rest[(end + 1)..] : [];
-        return word;
-    }
+    private static FrozenSet<string> Words(string text) =>
+        text.Split(' ').ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 }

@@ -6,15 +6,23 @@ namespace MailCluster.Shared.Transcripts;
 /// <summary>Shows the verbs of SMTP, the client's name, the envelope and the replies.</summary>
 internal sealed class SmtpRedactor : LineRedactor
 {
+    /// <summary>
+    /// True from an unknown command until a dot or RSET. A client that ignores the refusal of DATA sends its header,
+    /// and then lines such as "Mail from: my lawyer".
+    /// </summary>
+    private bool _isOutOfStep;
+
     public override string Command(ReadOnlySpan<byte> line)
     {
         var arguments = line.TrimEnd(" \t"u8);
         var verb = SmtpCommandTable.NameOf(TranscriptText.TakeWord(ref arguments));
+        var isEndOfText = verb == "RSET" || line.SequenceEqual("."u8);
+        _isOutOfStep = !isEndOfText && (_isOutOfStep || verb == SmtpCommandTable.UnknownName);
         return verb switch
         {
             SmtpCommandTable.UnknownName => UnknownCommand,
             "AUTH" => verb + SaslArguments(arguments),
-            _ when IsHarmless(verb, arguments) => TranscriptText.Escape(line),
+            _ when !_isOutOfStep && IsHarmless(verb, arguments) => TranscriptText.Escape(line),
             _ => verb + HiddenArguments(arguments),
         };
     }
@@ -23,7 +31,6 @@ internal sealed class SmtpRedactor : LineRedactor
     protected override string ReplyLine(ReadOnlySpan<byte> line) =>
         line.StartsWith("334 "u8) ? "334" + HiddenArguments(line[4..]) : TranscriptText.Escape(line);
 
-    /// <summary>A client that ignores the refusal of DATA sends lines such as "Mail me the contract".</summary>
     private static bool IsHarmless(string verb, ReadOnlySpan<byte> arguments) => verb switch
     {
         "EHLO" or "HELO" => !arguments.Contains((byte)' '),

@@ -56,6 +56,9 @@ public sealed class CommandTimingTests(SqliteInsightNode node) : IClassFixture<S
         await smtp.AskAsync($"MAIL FROM:<>\r\nRCPT TO:<ann@{d}>\r\nRCPT TO:<nobody@{d}>", "550");
         await smtp.AskAsync("DATA", "354");
         await smtp.AskAsync("Subject: a\r\n\r\nb\r\n.\r\nQUIT", "221");
+        using var filtered = new LineClient(node.Running, "filtered");
+        await filtered.AskAsync("EHLO client.example", "250 ");
+        await filtered.AskAsync($"MAIL FROM:<>\r\nRCPT TO:<ann@{d}>\r\nBDAT 3 LAST\r\nb", "451 4.7.1");
         using var pop3 = new LineClient(node.Running, "pop3");
         await pop3.AskAsync($"USER ann@{d}\r\nPASS {ManagedNode.Password}\r\nRETR 1", ".");
         await pop3.AskAsync("UIDL\r\nRETR 2", "-ERR");
@@ -64,9 +67,10 @@ public sealed class CommandTimingTests(SqliteInsightNode node) : IClassFixture<S
         await sieve.AskAsync($"AUTHENTICATE \"PLAIN\" \"{login}\"\r\nPUTSCRIPT \"a\" {{5+}}\r\nkeep;", "OK");
         await sieve.AskAsync("GETSCRIPT \"b\"", "NO");
 
+        await node.AssertTimedAsync(2, "smtp", "RCPT", "ok");
         string[] expected =
         [
-            "smtp EHLO ok", "smtp MAIL ok", "smtp RCPT ok", "smtp RCPT refused", "smtp DATA ok", "smtp QUIT ok",
+            "smtp RCPT refused", "smtp DATA ok", "smtp QUIT ok", "smtp BDAT failed",
             "pop3 PASS ok", "pop3 RETR ok", "pop3 UIDL ok", "pop3 RETR refused", "sieve AUTHENTICATE ok",
             "sieve PUTSCRIPT ok", "sieve GETSCRIPT refused",
         ];
@@ -186,9 +190,12 @@ public sealed class CommandTimingTests(SqliteInsightNode node) : IClassFixture<S
         }
 
         Assert.Equal(SlowLog.LinesPerMinute, lines.Count);
+        log.EndMinuteIfOver();
+        Assert.Equal(SlowLog.LinesPerMinute, lines.Count);
         scheduler.Advance(TimeSpan.FromMinutes(1));
+        log.EndMinuteIfOver();
         Write(0);
-        Assert.StartsWith("880 earlier slow commands were not logged", lines[^2], StringComparison.Ordinal);
+        Assert.StartsWith("880 slow commands of the last minute", lines[^2], StringComparison.Ordinal);
         Assert.EndsWith("user=u0@a.test", lines[^1], StringComparison.Ordinal);
     }
 

@@ -85,6 +85,9 @@ public abstract class InsightNode(bool isCluster) : ManagedNode(isCluster)
         settings["Sieve:Bindings:0:Name"] = "sieve";
         settings["Sieve:Bindings:0:Endpoint"] = "127.0.0.1:0";
         settings["Smtp:Bindings:1:RequireTlsForPlaintextAuth"] = "false";
+        settings["Smtp:Bindings:2:Name"] = "filtered";
+        settings["Smtp:Bindings:2:Endpoint"] = "127.0.0.1:0";
+        settings["Smtp:Bindings:2:Milters:0:Address"] = $"unix:{NewPath()}";
         settings["Dav:AllowPlainHttp"] = "true";
         settings["Jmap:Enabled"] = "true";
         settings["Jmap:AllowPlainHttp"] = "true";

@@ -48,8 +48,8 @@ public sealed class SlowLogTests : IAsyncDisposable
         there.Ask("COPY 1 Archive");
         here.ReadTo(moving);
         _proxy.CommitDelay = TimeSpan.Zero;
-        Assert.Equal($"database  {Node.User(local)} example.test", Blame(cluster[1], "MOVE"));
-        Assert.Equal($"database  {Node.User(remote)} example.test", Blame(cluster[1], "COPY"));
+        Assert.Equal($"database  {Node.User(local)} demo", Blame(cluster[1], "MOVE"));
+        Assert.Equal($"database  {Node.User(remote)} demo", Blame(cluster[1], "COPY"));
 
         _milterMayAnswer = Wait();
         cluster[3].Deliver(local, "Subject: second\r\n\r\nbody\r\n");
@@ -69,8 +69,9 @@ public sealed class SlowLogTests : IAsyncDisposable
         cluster[2].Resume();
         there.ReadTo(storing);
         await delivery;
-        Assert.Equal($"owner {NodeCluster.NameOf(2)} {Node.User(remote)} example.test", Blame(cluster[1], "STORE"));
+        Assert.Equal($"owner {NodeCluster.NameOf(2)} {Node.User(remote)} demo", Blame(cluster[1], "STORE"));
         Assert.Equal("paused   ", Blame(cluster[2], "DATA"));
+        Until.True(() => cluster[2].Log.Contains("\"event\":1042,", StringComparison.Ordinal), "the pause is logged");
     }
 
     public async ValueTask DisposeAsync()
@@ -109,7 +110,7 @@ public sealed class SlowLogTests : IAsyncDisposable
     private void Configure(NodeSettings settings)
     {
         ImapNode.Configure(settings);
-        settings.Root["Log"] = new JsonObject { ["Level"] = "Information", ["SlowCommands"] = "00:00:04" };
+        settings.Root["Log"] = new JsonObject { ["Level"] = "Information", ["SlowCommands"] = "00:00:03.5" };
         settings.Gateway["Milters"] = new JsonArray(new JsonObject { ["Address"] = _milter.Address });
         NpgsqlConnectionStringBuilder connection = new((string)settings.Root["Store"]!["ConnectionString"]!);
         _proxy ??= new PostgresProxy(connection.Port);

@@ -39,8 +39,7 @@ internal sealed class CommandRecorder(
             users.Add(user, command.Count, command.HasFailed, command.Duration);
         }
 
-        var threshold = options.Value.SlowCommands;
-        if (threshold > TimeSpan.Zero && command.Duration >= threshold)
+        if (IsSlow(command.Duration))
         {
             metrics.WasSlow(command);
             slow.Write(command);
@@ -50,6 +49,24 @@ internal sealed class CommandRecorder(
         {
             EndSpan(span, command);
         }
+    }
+
+    /// <summary>Call it every second. A pause is logged, because it delays commands before they are timed.</summary>
+    public void Tick()
+    {
+        var pause = pauses.Tick();
+        if (IsSlow(pause))
+        {
+            slow.WritePause(pause);
+        }
+
+        slow.EndMinuteIfOver();
+    }
+
+    private bool IsSlow(TimeSpan time)
+    {
+        var threshold = options.Value.SlowCommands;
+        return threshold > TimeSpan.Zero && time >= threshold;
     }
 
     /// <summary>A span names no user. Its session leads to the user in the log.</summary>

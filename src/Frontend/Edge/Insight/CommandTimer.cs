@@ -16,6 +16,7 @@ internal struct CommandTimer
     private CommandResult? _result;
     private bool _isRunning;
     private bool _isExcused;
+    private bool _isUnread;
     private bool _isWaitingForClient;
 
     /// <summary>Starts the clock before a command's first line is taken, if the login must be checked first.</summary>
@@ -41,6 +42,17 @@ internal struct CommandTimer
         if (_count > 0)
         {
             _result = result;
+        }
+    }
+
+    /// <summary>Records that the command has failed before its line was taken, in the check of the login.</summary>
+    public void FailUnread()
+    {
+        if (_isRunning && _count == 0)
+        {
+            _isUnread = true;
+            _count = 1;
+            _result = CommandResult.Failed;
         }
     }
 
@@ -107,9 +119,10 @@ internal struct CommandTimer
             result = CommandResult.Refused;
         }
 
+        var name = _isUnread ? "unknown" : driver.CommandName;
         var command = new EndedCommand(
-            connection.Binding.Edge.Protocol, driver.CommandName, result, duration, connection.LastUser,
-            connection.LoginAddress, connection.Id)
+            connection.Binding.Edge.Protocol, name, result, duration, connection.LastUser, connection.LoginAddress,
+            connection.Id)
         {
             Count = _count,
             Waits = _waits,

@@ -80,7 +80,18 @@ internal sealed class SessionTranscript
 
     public void Note(string text) => Add("note", TranscriptText.Escape(Encoding.UTF8.GetBytes(text)));
 
-    public void ClaimUser(string name) => _claimedUser = DomainName.FoldAddress(name);
+    /// <summary>Notes the name in a login attempt. Attempts under another name do not belong into its log.</summary>
+    public void ClaimUser(string name)
+    {
+        var claimed = DomainName.FoldAddress(name);
+        if (_claimedUser is not null && _claimedUser != claimed)
+        {
+            _held.Clear();
+            _heldCharacters = 0;
+        }
+
+        _claimedUser = claimed;
+    }
 
     /// <summary>Call it before a message, a literal or a listing is sent or received. They are never shown.</summary>
     public void BeginTransfer() => _transferStart = Transferred();

@@ -23,14 +23,9 @@ internal sealed partial class SlowLog(
     public void Write(in EndedCommand command)
     {
         var client = EdgeText.Of(command.Client);
-        if (!TryTakeLine(command.User?.Address ?? client, out var omitted))
+        if (!TryTakeLine(command.User?.Address ?? client))
         {
             return;
-        }
-
-        if (omitted > 0)
-        {
-            Omitted(log, omitted);
         }
 
         Slow(
@@ -43,6 +38,31 @@ internal sealed partial class SlowLog(
             sessions.Of(command.Connection), client, command.User?.TenantName ?? "", command.User?.Address ?? "");
     }
 
+    public void WritePause(TimeSpan pause) => Paused(log, Seconds(pause));
+
+    /// <summary>Allows new lines a minute after the first one, and says how many were left out meanwhile.</summary>
+    public void EndMinuteIfOver()
+    {
+        long omitted;
+        lock (_gate)
+        {
+            if (_lines == 0 || time.GetElapsedTime(_minuteStart) < TimeSpan.FromMinutes(1))
+            {
+                return;
+            }
+
+            omitted = _omitted;
+            _omitted = 0;
+            _lines = 0;
+            _linesByUser.Clear();
+        }
+
+        if (omitted > 0)
+        {
+            Omitted(log, omitted);
+        }
+    }
+
     private static double Seconds(TimeSpan time) => Math.Round(time.TotalSeconds, 3);
 
     /// <summary>A node that did not answer may be down by now, so all nodes of the table are searched.</summary>
@@ -53,18 +73,12 @@ internal sealed partial class SlowLog(
         return target.Filter ?? node?.Name ?? "";
     }
 
-    /// <param name="omitted">The number of lines that earlier minutes have left out and not yet reported.</param>
-    private bool TryTakeLine(string user, out long omitted)
+    private bool TryTakeLine(string user)
     {
         lock (_gate)
         {
-            omitted = 0;
-            if (_lines == 0 || time.GetElapsedTime(_minuteStart) >= TimeSpan.FromMinutes(1))
+            if (_lines == 0)
             {
-                omitted = _omitted;
-                _omitted = 0;
-                _lines = 0;
-                _linesByUser.Clear();
                 _minuteStart = time.GetTimestamp();
             }
 
@@ -92,6 +106,11 @@ internal sealed partial class SlowLog(
         string result, string trace, string session, string client, string tenant, string user);
 
     [LoggerMessage(1041, LogLevel.Information,
-        "{Commands} earlier slow commands were not logged. All are counted in mailcluster.commands.slow")]
+        "{Commands} slow commands of the last minute were not logged. All are counted in mailcluster.commands.slow")]
     private static partial void Omitted(ILogger log, long commands);
+
+    [LoggerMessage(1042, LogLevel.Information,
+        "Slow node: it did not run for at least {Seconds} s, and all its clients waited. Look for a CPU limit, "
+        + "swapping or a frozen machine")]
+    private static partial void Paused(ILogger log, double seconds);
 }

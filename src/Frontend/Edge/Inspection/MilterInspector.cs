@@ -25,8 +25,7 @@ internal sealed class MilterInspector(
     private static readonly InspectionVerdict TooBig =
         new InspectionVerdict.Refuse(new SmtpReply(552, "5.3.4", "Message is too big to be checked"));
 
-    private static readonly InspectionVerdict Deferred =
-        new InspectionVerdict.Refuse(new SmtpReply(451, "4.7.1", "Message could not be checked, try again later"));
+    private static readonly InspectionVerdict Deferred = new InspectionVerdict.Refuse(InspectorChain.NotChecked);
 
     private static readonly InspectionVerdict Refused =
         new InspectionVerdict.Refuse(new SmtpReply(550, "5.7.1", "Message could not be checked"));

@@ -26,6 +26,12 @@ internal sealed partial class SessionActor
             {
                 _connection.Expire(reason);
             }
+
+            if (end == ConnectionEndReason.AccessUnchecked)
+            {
+                _timer.FailUnread();
+                _timer.End(Recorder, _driver!, _connection);
+            }
         });
 
         // If the result was cached, the callback has already run.

@@ -1,6 +1,7 @@
 using System.Buffers;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Intake.Inspection;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Wire;
@@ -139,6 +140,7 @@ internal sealed class SmtpDriver(ISessionTurns turns, SmtpSession session, SmtpB
         { Code: < 300 } => CommandResult.Ok,
         { Code: < 400 } => null,
         { Code: 454 } or { Enhanced: "4.3.0" or "4.3.1" } => CommandResult.Failed,
+        _ when reply == InspectorChain.NotChecked => CommandResult.Failed,
         _ => CommandResult.Refused,
     };
 

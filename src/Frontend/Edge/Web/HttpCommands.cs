@@ -21,14 +21,12 @@ internal sealed class HttpCommands(CommandRecorder recorder)
             return CommandResult.Failed;
         }
 
-        if (hasThrown || http.RequestAborted.IsCancellationRequested)
+        if (command.IsRefused || status >= StatusCodes.Status400BadRequest)
         {
-            return CommandResult.Aborted;
+            return CommandResult.Refused;
         }
 
-        return command.IsRefused || status >= StatusCodes.Status400BadRequest
-            ? CommandResult.Refused
-            : CommandResult.Ok;
+        return hasThrown || http.RequestAborted.IsCancellationRequested ? CommandResult.Aborted : CommandResult.Ok;
     }
 
     private async Task RunAsync(string protocol, RequestDelegate handler, HttpContext http)
