@@ -1,6 +1,8 @@
+using System.Text.Json.Serialization;
 using MailCluster.LoadTest.Chaos;
 using MailCluster.LoadTest.Ledgers;
 using MailCluster.LoadTest.Measuring;
+using MailCluster.LoadTest.Results;
 using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest;
@@ -48,6 +50,11 @@ public sealed record LoadWishes
 
     /// <summary>Receives descriptions of other events, such as users being created or nodes being killed.</summary>
     public Action<string>? Happened { get; init; }
+
+    internal RunPart Part { get; init; } = RunPart.Whole;
+
+    /// <summary>When the first client starts. Null means as soon as the users are ready.</summary>
+    internal StartTime? Start { get; init; }
 }
 
 /// <summary>The results of a load run.</summary>
@@ -84,6 +91,52 @@ public sealed record LoadResult
 
     /// <summary>Null if the ledger check was skipped.</summary>
     public LedgerVerdict? Verdict { get; init; }
+
+    /// <summary>The part that was played. <see cref="Scenario"/> is the whole scenario in each part.</summary>
+    [JsonInclude]
+    internal RunPart Part { get; init; } = RunPart.Whole;
+
+    /// <summary>The time from which the seconds, steps and events of the run are counted.</summary>
+    [JsonInclude]
+    internal DateTimeOffset Started { get; init; }
+
+    [JsonInclude]
+    internal IReadOnlyList<CommandTotal> Commands { get; init; } = [];
+
+    /// <summary>Empty if no rate changes during the run.</summary>
+    [JsonInclude]
+    internal IReadOnlyList<StepTotal> Steps { get; init; } = [];
+
+    /// <summary>Null unless the run searched for the capacity.</summary>
+    [JsonInclude]
+    internal Capacity? Capacity { get; init; }
+
+    /// <summary>True if a signal ended the run or its check.</summary>
+    [JsonInclude]
+    internal bool IsInterrupted { get; init; }
+
+    /// <summary>The error that ended the run early, if any.</summary>
+    [JsonInclude]
+    internal string? Fault { get; init; }
+
+    /// <summary>The error that prevented the ledger check, if any.</summary>
+    [JsonInclude]
+    internal string? CheckFault { get; init; }
+
+    /// <summary>The seconds from the start until the last sample.</summary>
+    internal double Elapsed => Seconds.Count == 0 ? 0 : Seconds[^1].At;
+
+    /// <summary>Turns a count of the whole run into a rate. All reports use this, so that they agree.</summary>
+    /// <remarks>The period includes the wait for ordinary clients at the end, but not for abusive ones.</remarks>
+    internal double PerSecond(long count)
+    {
+        var lastSuccess = Seconds.LastOrDefault(HasOrdinarySuccess)?.At ?? 0;
+        var arrivals = Math.Min(Elapsed, Scenario.Duration.TotalSeconds);
+        return count / Math.Max(1, Math.Max(arrivals, lastSuccess));
+    }
+
+    private bool HasOrdinarySuccess(RunSecond second) =>
+        second.Operations.Zip(Operations).Any(pair => pair.First.Done > 0 && pair.Second.Kind.IsOrdinary());
 }
 
 /// <param name="LeftOver">Operations that had neither completed nor failed when the run ended.</param>

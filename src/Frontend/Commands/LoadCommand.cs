@@ -5,7 +5,6 @@ using MailCluster.Admin.Commands;
 using MailCluster.LoadTest;
 using MailCluster.LoadTest.Chaos;
 using MailCluster.LoadTest.Ledgers;
-using MailCluster.LoadTest.Reporting;
 using MailCluster.LoadTest.Scenarios;
 using MailCluster.LoadTest.Sink;
 
@@ -25,6 +24,8 @@ internal sealed class LoadCommand
     };
 
     private readonly ScenarioChanges _changes = new();
+
+    private readonly LoadPartOptions _parts = new();
 
     private readonly Option<string[]> _readyFile = new("--ready-file")
     {
@@ -69,15 +70,7 @@ internal sealed class LoadCommand
 
     private readonly Option<string?> _pop3 = new("--pop3") { Description = "Like --pop3s, but without TLS" };
 
-    private readonly Option<bool> _json = new("--json")
-    {
-        Description = "Prints JSON lines: one per second, and one with the final result",
-    };
-
-    private readonly Option<string?> _report = new("--report")
-    {
-        Description = "Writes a self-contained HTML report with charts to this file",
-    };
+    private readonly LoadOutput _output = new();
 
     private readonly Option<string?> _chaos = new("--chaos")
     {
@@ -131,10 +124,12 @@ internal sealed class LoadCommand
             "load", "Simulates clients, and checks that every acknowledged message is in its mailboxes exactly once")
         {
             load._scenario, load._dryRun, load._readyFile, load._tokenFile,
-            load._ledger, load._check, load._pop3s, load._pop3, load._json, load._report, load._chaos, load._restart,
+            load._ledger, load._check, load._pop3s, load._pop3, load._chaos, load._restart,
             load._partition, load._cgroup, load._settling, load._sink, load._sinkSmtp, load._sinkPop3,
         };
+        load._output.AddTo(command);
         load._changes.AddTo(command);
+        load._parts.AddTo(command);
         command.Validators.Add(result =>
         {
             var tasks = (result.GetValue(load._scenario) is null ? 0 : 1)
@@ -175,6 +170,8 @@ internal sealed class LoadCommand
     private async Task<int> DriveAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
         var scenario = _changes.Apply(arguments, ScenarioFile.Read(arguments.GetRequiredValue(_scenario)!));
+        var part = _parts.Part(arguments);
+        var start = _parts.Start(arguments, _time.GetUtcNow());
         if (arguments.GetValue(_dryRun))
         {
             foreach (var line in ScenarioText.Explain(scenario))
@@ -185,17 +182,18 @@ internal sealed class LoadCommand
             return ExitCode.Done;
         }
 
-        var report = arguments.GetValue(_report);
-        var view = new LoadView(_terminal, scenario, arguments.GetValue(_json));
+        _output.Probe(arguments);
+        var view = new LoadView(_terminal, scenario, _output.IsJson(arguments));
         using var interrupt = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var first = EndBy(PosixSignal.SIGINT, interrupt);
         using var second = EndBy(PosixSignal.SIGTERM, interrupt);
         var options = new LoadWishes
         {
             Scenario = scenario,
-            LedgerPath = Path.GetFullPath(arguments.GetValue(_ledger)
-                ?? FormattableString.Invariant($"load-{_time.GetLocalNow():yyyyMMdd-HHmmss}.ledger")),
-            AdminToken = Token(arguments),
+            Part = part,
+            Start = start,
+            LedgerPath = Path.GetFullPath(arguments.GetValue(_ledger) ?? DefaultLedger(part)),
+            AdminToken = Token(arguments.GetValue(_tokenFile)),
             ReadyFiles = arguments.GetValue(_readyFile) ?? [],
             Chaos = arguments.GetValue(_chaos) is { } chaos ? ChaosPlan.Parse(chaos) : new ChaosPlan([]),
             Restart = arguments.GetValue(_restart),
@@ -207,14 +205,13 @@ internal sealed class LoadCommand
             Happened = view.Happened,
         };
         var result = await view.ShowAsync(() => LoadRun.RunAsync(options, interrupt.Token));
-        if (report is not null)
-        {
-            HtmlReport.Write(report, result, _time.GetLocalNow());
-        }
+        return _output.Finish(arguments, result, _terminal, _time);
+    }
 
-        view.End(result, report);
-        return result.Verdict is { IsGreen: false } || result.Contradictions.Count > 0
-            ? ExitCode.Refused : ExitCode.Done;
+    private string DefaultLedger(RunPart part)
+    {
+        var suffix = part.Count > 1 ? $"-part{part.Index}" : "";
+        return FormattableString.Invariant($"load-{_time.GetLocalNow():yyyyMMdd-HHmmss}{suffix}.ledger");
     }
 
     /// <summary>The first signal ends the run early and reports its results. The second one ends the process.</summary>
@@ -227,7 +224,7 @@ internal sealed class LoadCommand
 
     private async Task<int> CheckAsync(ParseResult arguments, string ledger, CancellationToken cancellationToken)
     {
-        var token = Token(arguments);
+        var token = Token(arguments.GetValue(_tokenFile));
         var target = arguments.GetValue(_readyFile) is [var file, ..] ? TargetOf(file) : null;
         var verdict = await LedgerCheck.SettleAsync(ledger, new CheckWishes
         {
@@ -237,7 +234,7 @@ internal sealed class LoadCommand
             AdminToken = token,
             Time = _time,
         }, Settling(arguments), cancellationToken);
-        new LoadView(_terminal, null, arguments.GetValue(_json)).Show(verdict);
+        new LoadView(_terminal, null, _output.IsJson(arguments)).Show(verdict);
         return verdict.IsGreen ? ExitCode.Done : ExitCode.Refused;
     }
 
@@ -262,9 +259,9 @@ internal sealed class LoadCommand
 
     private static Target TargetOf(string readyFile) => ReadyFile.Read(readyFile).Target;
 
-    private string? Token(ParseResult arguments)
+    /// <summary>Returns the admin token from the given file, the environment or the default file, or else null.</summary>
+    internal static string? Token(string? file)
     {
-        var file = arguments.GetValue(_tokenFile);
         if (file is null && AdminTarget.TokenOfEnvironment() is { } token)
         {
             return token;

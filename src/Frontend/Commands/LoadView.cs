@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Threading.Channels;
 using MailCluster.Admin.Commands;
 using MailCluster.LoadTest;
+using MailCluster.LoadTest.Judging;
 using MailCluster.LoadTest.Ledgers;
 using MailCluster.LoadTest.Measuring;
 using MailCluster.LoadTest.Reporting;
@@ -51,6 +52,7 @@ internal sealed class LoadView(Terminal terminal, Scenario? scenario, bool json)
         }
     }
 
+    /// <param name="report">The path of the HTML report, if one was written.</param>
     public void End(LoadResult result, string? report)
     {
         if (json)
@@ -59,9 +61,10 @@ internal sealed class LoadView(Terminal terminal, Scenario? scenario, bool json)
             return;
         }
 
+        Show(ResultTable.Clients(result));
+        Show(ResultTable.Commands(result));
+        Show(ResultTable.Steps(result));
         terminal.Line("");
-        var seconds = result.Seconds.Count == 0 ? 0 : result.Seconds[^1].At;
-        ShowTotals([.. result.Operations.Select(operation => Cells(operation, seconds))]);
         foreach (var reason in result.Reasons.Take(20))
         {
             terminal.Line(string.Create(
@@ -101,6 +104,8 @@ internal sealed class LoadView(Terminal terminal, Scenario? scenario, bool json)
                 "The mailboxes were not checked. To check them, run \"mailcluster load --check "
                 + $"{result.LedgerPath}\".");
         }
+
+        Show(Judgement.Of(result));
     }
 
     public void Show(LedgerVerdict verdict)
@@ -117,44 +122,68 @@ internal sealed class LoadView(Terminal terminal, Scenario? scenario, bool json)
         }
 
         terminal.Line($"Ledger {verdict.Path}:");
-        if (terminal.IsInteractive)
-        {
-            terminal.Ansi.Write(new Text(
-                $"{verdict}\n", new Style(verdict.IsGreen ? Color.Green : Color.Red, decoration: Decoration.Bold)));
-        }
-        else
-        {
-            terminal.Line(verdict.ToString());
-        }
+        Highlight(verdict.ToString(), verdict.IsGreen);
     }
 
-    /// <summary>Prints the totals. The table has no borders, so that ten columns fit into 80 characters.</summary>
-    private void ShowTotals(string[][] rows)
+    /// <summary>Prints a table without borders, so that ten columns fit into 80 characters.</summary>
+    public void Show(ResultTable cells)
     {
-        string[] columns = ["Client", "Arrived", "Done", "Failed", "Left", "per s", "p50 ms", "p99 ms", "p99.9 ms", "max ms"];
+        if (cells.Rows.Length == 0)
+        {
+            return;
+        }
+
+        terminal.Line("");
         if (!terminal.IsInteractive)
         {
-            terminal.Table(columns, rows, "");
+            terminal.Table(cells.Columns, cells.Rows, "");
             return;
         }
 
         var table = new Table { Border = TableBorder.None };
-        foreach (var column in columns)
+        foreach (var (index, column) in cells.Columns.Index())
         {
             table.AddColumn(new TableColumn(new Text(column, new Style(decoration: Decoration.Bold)))
             {
-                Alignment = column == "Client" ? Justify.Left : Justify.Right,
+                Alignment = index < cells.Labels ? Justify.Left : Justify.Right,
                 Padding = new Padding(0, 0, 1, 0),
                 NoWrap = true,
             });
         }
 
-        foreach (var row in rows)
+        foreach (var row in cells.Rows)
         {
             table.AddRow(row.Select(cell => new Text(cell)));
         }
 
         terminal.Ansi.Write(table);
+    }
+
+    /// <summary>Prints the thresholds and the failures. A run that did not pass never ends with a green line.</summary>
+    private void Show(Judgement judgement)
+    {
+        foreach (var measurement in judgement.Measurements())
+        {
+            terminal.Line(measurement.Text);
+        }
+
+        foreach (var failure in judgement.Failures())
+        {
+            Highlight($"FAILED: {failure.Text}", isGood: false);
+        }
+    }
+
+    private void Highlight(string text, bool isGood)
+    {
+        if (terminal.IsInteractive)
+        {
+            var style = new Style(isGood ? Color.Green : Color.Red, decoration: Decoration.Bold);
+            terminal.Ansi.Write(new Text($"{text}\n", style));
+        }
+        else
+        {
+            terminal.Line(text);
+        }
     }
 
     private async Task PrintAsync()
@@ -213,19 +242,7 @@ internal sealed class LoadView(Terminal terminal, Scenario? scenario, bool json)
         : string.Create(CultureInfo.InvariantCulture,
             $"; server {second.ServerCpu * 100:0} %, {second.ServerMemory / 1048576.0:0} MiB");
 
-    private static string[] Cells(OperationTotal operation, double seconds) =>
-    [
-        operation.Client, Whole(operation.Arrived), Whole(operation.Done), Whole(operation.Failed),
-        Whole(operation.LeftOver + operation.NotBegun),
-        (operation.Done / Math.Max(1, seconds)).ToString("0.0", CultureInfo.InvariantCulture),
-        Milliseconds(operation.Latency.Percentile(0.5)), Milliseconds(operation.Latency.Percentile(0.99)),
-        Milliseconds(operation.Latency.Percentile(0.999)), Milliseconds(operation.Latency.Max),
-    ];
+    private static Text Number(long number) => new(ResultTable.Whole(number));
 
-    private static Text Number(long number) => new(Whole(number));
-
-    private static string Whole(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
-
-    private static string Milliseconds(long microseconds) =>
-        (microseconds / 1000.0).ToString("0.00", CultureInfo.InvariantCulture);
+    private static string Milliseconds(long microseconds) => ResultTable.Milliseconds(microseconds);
 }

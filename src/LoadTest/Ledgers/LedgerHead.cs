@@ -34,6 +34,16 @@ public sealed record LedgerHead
     public string? Pop3s { get; init; }
 
     public string? Admin { get; init; }
+
+    /// <summary>The part of the scenario, or null for all of it. A check reads only that part's mailboxes.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal Scenarios.RunPart? Part { get; init; }
+
+    /// <summary>The POP3 server's host name for TLS, if the scenario gave one.</summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal string? HostName { get; init; }
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]

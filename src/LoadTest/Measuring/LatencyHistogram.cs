@@ -91,6 +91,19 @@ public sealed class LatencyHistogram
         }
     }
 
+    /// <summary>Restores a histogram from its <see cref="Recorded"/> buckets, its sum and its maximum.</summary>
+    internal static LatencyHistogram From(IEnumerable<(long UpTo, long Count)> buckets, long sum, long max)
+    {
+        var histogram = new LatencyHistogram { Sum = sum, Max = max };
+        foreach (var (upTo, count) in buckets)
+        {
+            histogram._counts[IndexOf(Math.Clamp(upTo, 0, MicrosecondsMax))] += count;
+            histogram.Count += count;
+        }
+
+        return histogram;
+    }
+
     private static int IndexOf(long microseconds)
     {
         if (microseconds < SubCount)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Text.Json.Serialization;
 
 namespace MailCluster.LoadTest.Scenarios;
 
@@ -35,6 +36,13 @@ public sealed record Scenario
     public required SizePlan Sizes { get; init; }
 
     public required ImmutableArray<ClientPlan> Clients { get; init; }
+
+    [JsonInclude]
+    internal ImmutableArray<Threshold> Thresholds { get; init; } = [];
+
+    /// <summary>True if the run ends with the first step that fails a threshold.</summary>
+    [JsonInclude]
+    internal bool FindsCapacity { get; init; }
 }
 
 /// <summary>The endpoints of one node. An endpoint is null if the node does not offer that service.</summary>
@@ -61,6 +69,13 @@ public sealed record Target
 
     /// <summary>The URL that a scenario with failover checks. Null means /health/ready of the admin API.</summary>
     public Uri? Health { get; init; }
+
+    /// <summary>
+    /// The services that were given as name:port, by their key in the scenario; null if there are none. Their endpoints
+    /// are null until the names have been resolved.
+    /// </summary>
+    [JsonInclude]
+    internal IReadOnlyDictionary<string, string>? Names { get; init; }
 }
 
 /// <param name="Tenants">
