@@ -39,6 +39,14 @@ public sealed class ControlPlaneTests(ControlPlane plane) : IClassFixture<Contro
     }
 
     [Fact]
+    public async Task The_load_generators_pass_strict_validation_and_the_restricted_profile()
+    {
+        await plane.KubectlAsync("apply --filename k8s/base/namespace.yaml");
+
+        await plane.KubectlAsync("apply --kustomize k8s/load --dry-run=server --validate=strict --warnings-as-errors");
+    }
+
+    [Fact]
     public async Task Rspamd_passes_strict_validation_and_has_the_settings_that_init_writes()
     {
         await plane.KubectlAsync("apply --filename k8s/base/namespace.yaml");
