@@ -18,7 +18,8 @@ internal static class CommandOverview
         ("Diagnosis", ["top", "protocol-log"]),
         ("Administrators", ["admin", "token", "second-factor", "recovery", "sso", "password-rule"]),
         ("Storage", ["backup", "restore", "restores", "store", "master-key", "passwords"]),
-        ("Tools", ["conformance", "load", "language", "version", "licenses", "completion"]),
+        ("Testing", ["conformance", "load", "load-merge", "load-compare"]),
+        ("Tools", ["language", "version", "licenses", "completion"]),
     ];
 
     public static void Write(RootCommand root, TextWriter output)

@@ -110,6 +110,8 @@ internal static class CommandLine
             CheckConfigCommand.Make(terminal),
             ConformanceCommand.Make(terminal, TimeProvider.System),
             LoadCommand.Make(terminal, TimeProvider.System),
+            LoadMergeCommand.Make(terminal, TimeProvider.System),
+            LoadCompareCommand.Make(terminal, TimeProvider.System),
             version,
             LanguageCommands.Make(terminal),
             LicensesCommand.Make(terminal),

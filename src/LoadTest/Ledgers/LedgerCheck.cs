@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json;
 using MailCluster.LoadTest.Clients;
 using MailCluster.LoadTest.Loops;
 using MailCluster.LoadTest.Scenarios;
@@ -109,7 +110,17 @@ public static class LedgerCheck
         {
             var ids = LedgerContents.QueueIds(path, missing.Select(copy => copy.Number).ToHashSet());
             using var api = new AdminApi(admin, token);
-            await tally.LookIntoSpoolAsync(api, missing, ids, cancellationToken);
+            try
+            {
+                await tally.LookIntoSpoolAsync(api, missing, ids, cancellationToken);
+            }
+            catch (Exception exception) when (!cancellationToken.IsCancellationRequested
+                && exception is HttpRequestException or TaskCanceledException or JsonException)
+            {
+                throw new LoadFaultException(
+                    $"{missing.Count} copies are not in their mailboxes, and the queue at {admin} cannot be read: "
+                    + $"{exception.Message} Check the admin token and the node.");
+            }
         }
 
         return tally.Judge(path, missing);

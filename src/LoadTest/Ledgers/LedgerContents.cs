@@ -50,14 +50,18 @@ internal sealed class LedgerContents
 
     public bool IsAcknowledged(long number) => _acknowledged.Contains(number);
 
-    public static LedgerContents Read(string path)
+    public static LedgerContents Read(string path) => Read(path, int.MaxValue);
+
+    public static LedgerHead ReadHead(string path) => Read(path, 1).Head;
+
+    private static LedgerContents Read(string path, int lines)
     {
         LedgerContents? book = null;
         var sessions = new Dictionary<long, (int User, long[] Numbers)>();
         var line = 0;
         try
         {
-            foreach (var text in Lines(path))
+            foreach (var text in Lines(path).Take(lines))
             {
                 line++;
                 if (book is null)
@@ -73,7 +77,7 @@ internal sealed class LedgerContents
                 }
             }
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)
         {
             throw new LoadFaultException($"The ledger {path} cannot be read: {exception.Message}");
         }

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text;
+using MailCluster.LoadTest.Combining;
 using MailCluster.LoadTest.Measuring;
+using MailCluster.LoadTest.Results;
 using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest.Reporting;
@@ -10,25 +12,25 @@ public static class HtmlReport
 {
     private const int StylesMax = 8;
     private const int ReasonsShown = 20;
+    private const string Servers = "all measured nodes";
 
     private static readonly (double Share, string Text)[] Marks =
     [
         (0, "0 %"), (0.5, "50 %"), (0.9, "90 %"), (0.99, "99 %"), (0.999, "99.9 %"), (0.9999, "99.99 %"),
     ];
 
-    public static void Write(string path, LoadResult result, DateTimeOffset now)
-    {
-        try
-        {
-            File.WriteAllText(path, Make(result, now));
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            throw new LoadFaultException($"The report cannot be written: {exception.Message}");
-        }
-    }
+    public static void Write(string path, LoadResult result, DateTimeOffset now) => Save(path, Make(result, now));
 
-    public static string Make(LoadResult result, DateTimeOffset now)
+    public static string Make(LoadResult result, DateTimeOffset now) => Make(result, now, null);
+
+    /// <summary>Writes the report of the later run, with a section that compares it with the earlier one.</summary>
+    internal static void Write(string path, Comparison comparison, DateTimeOffset now) =>
+        Save(path, Make(comparison.After, now, comparison));
+
+    private static void Save(string path, string page) =>
+        OutputFile.Write(path, "report", Encoding.UTF8.GetBytes(page));
+
+    private static string Make(LoadResult result, DateTimeOffset now, Comparison? comparison)
     {
         var page = new StringBuilder(256 * 1024);
         page.Append("<!doctype html><html lang=\"en\"><head><meta charset=\"utf-8\">");
@@ -36,12 +38,18 @@ public static class HtmlReport
         page.Append(CultureInfo.InvariantCulture,
             $"<title>{Html.Text(result.Scenario.Name)} - MailCluster load test</title><style>{Style()}</style></head><body><main>");
         page.Append(CultureInfo.InvariantCulture, $"<h1>{Html.Text(result.Scenario.Name)}</h1>");
-        page.Append(CultureInfo.InvariantCulture,
-            $"<p class=\"soft\">{Html.Text(result.Scenario.About)}. Run {result.Run}, ended {now:yyyy-MM-dd HH:mm:ss zzz}.</p>");
-        WriteVerdict(page, result);
+        page.Append(CultureInfo.InvariantCulture, $"<p class=\"soft\">{Html.Text(Introduction(result, now))}</p>");
+        VerdictSections.Write(page, result);
         WriteList(page, "contradictions", "Inconsistent IMAP and JMAP responses", result.Contradictions);
         WriteList(page, "bottlenecks", "Load generator bottlenecks", result.Bottlenecks);
-        WriteTable(page, result);
+        if (comparison is not null)
+        {
+            WriteComparison(page, comparison);
+        }
+
+        WriteTable(page, "clients", "Clients", ClientTable(result));
+        WriteSteps(page, result);
+        WriteTable(page, "commands", "Commands", ResultTable.Commands(result));
         WriteTimeline(page, result);
         WriteCurve(page, result);
         WriteReasons(page, result);
@@ -50,40 +58,14 @@ public static class HtmlReport
         return page.Append("</main></body></html>").ToString();
     }
 
-    private static void WriteVerdict(StringBuilder page, LoadResult result)
+    private static string Introduction(LoadResult result, DateTimeOffset now)
     {
-        if (result.Verdict is not { } verdict)
-        {
-            page.Append("<section id=\"verdict\" class=\"verdict\"><strong>The mailboxes were not checked</strong></section>");
-            return;
-        }
-
-        page.Append(CultureInfo.InvariantCulture,
-            $"<section id=\"verdict\" class=\"verdict {(verdict.IsGreen ? "green" : "red")}\"><strong>{(verdict.IsGreen ? "The ledger is green" : $"The ledger is red: {verdict.FindingCount:N0} findings")}</strong>");
-        page.Append(verdict.IsGreen
-            ? "<p>Every acknowledged message is in each of its mailboxes exactly once, every acknowledged deletion took effect, and nothing else is missing.</p>"
-            : "<p>The contents of the mailboxes do not match what the server acknowledged.</p>");
-        page.Append("<div class=\"tiles\">");
-        Tile(page, verdict.Acknowledged, "messages acknowledged");
-        Tile(page, verdict.Copies, "copies (one per recipient)");
-        Tile(page, verdict.Found, "found exactly once");
-        Tile(page, verdict.Removed, "deleted as requested");
-        Tile(page, verdict.InSpool, "still queued");
-        Tile(page, verdict.Undecided, "deletions without a reply");
-        Tile(page, verdict.Unacknowledged, "stored without a 250 reply");
-        page.Append("</div>");
-        if (!verdict.IsGreen)
-        {
-            page.Append("<ul>");
-            foreach (var finding in verdict.Findings.Take(ReasonsShown))
-            {
-                page.Append(CultureInfo.InvariantCulture, $"<li>{finding.Kind}: {Html.Text(finding.Text)}</li>");
-            }
-
-            page.Append("</ul>");
-        }
-
-        page.Append("</section>");
+        var about = result.Scenario.About.Length == 0 ? "" : $"{result.Scenario.About.TrimEnd('.')}. ";
+        var part = result.Part.Count == 1 ? "" : $", only part {result.Part.Index} of {result.Part.Count}";
+        var time = result.Started == default
+            ? FormattableString.Invariant($"ended {now:yyyy-MM-dd HH:mm:ss zzz}")
+            : FormattableString.Invariant($"started {result.Started.ToOffset(now.Offset):yyyy-MM-dd HH:mm:ss zzz}");
+        return $"{about}Run {result.Run.Replace("+", " + ", StringComparison.Ordinal)}{part}, {time}.";
     }
 
     private static void WriteList(StringBuilder page, string id, string title, IReadOnlyList<string> texts)
@@ -93,32 +75,86 @@ public static class HtmlReport
             return;
         }
 
-        page.Append(CultureInfo.InvariantCulture, $"<section id=\"{id}\" class=\"verdict\"><h2>{title}</h2><ul>");
-        foreach (var text in texts)
-        {
-            page.Append(CultureInfo.InvariantCulture, $"<li>{Html.Text(text)}</li>");
-        }
-
-        page.Append("</ul></section>");
+        page.Append(CultureInfo.InvariantCulture, $"<section id=\"{id}\" class=\"verdict\"><h2>{title}</h2>");
+        Html.List(page, texts);
+        page.Append("</section>");
     }
 
-    private static void WriteTable(StringBuilder page, LoadResult result)
+    private static void WriteTable(StringBuilder page, string id, string title, ResultTable table)
     {
-        page.Append("<section><h2>Clients</h2><div class=\"wide\"><table id=\"clients\"><tr><th>Client</th><th>Arrived</th><th>Done</th><th>Failed</th><th>Unfinished</th><th>per s</th><th>p50 ms</th><th>p90 ms</th><th>p99 ms</th><th>p99.9 ms</th><th>max ms</th></tr>");
-        foreach (var operation in result.Operations)
+        if (table.Rows.Length == 0)
         {
-            var latency = operation.Latency;
-            page.Append(CultureInfo.InvariantCulture,
-                $"<tr><td>{Html.Text(operation.Client)}</td><td>{operation.Arrived:N0}</td><td>{operation.Done:N0}</td><td>{operation.Failed:N0}</td><td>{operation.LeftOver + operation.NotBegun:N0}</td><td>{operation.Done / result.Scenario.Duration.TotalSeconds:N1}</td>");
-            foreach (var share in new[] { 0.5, 0.9, 0.99, 0.999, 1 })
-            {
-                page.Append(CultureInfo.InvariantCulture, $"<td>{latency.Percentile(share) / 1000.0:N2}</td>");
-            }
-
-            page.Append("</tr>");
+            return;
         }
 
-        page.Append("</table></div></section>");
+        page.Append(CultureInfo.InvariantCulture, $"<section><h2>{title}</h2>");
+        Html.Table(page, id, table);
+        page.Append("</section>");
+    }
+
+    /// <summary>Returns the terminal's table with the 90th percentile, for which a terminal has no room.</summary>
+    private static ResultTable ClientTable(LoadResult result)
+    {
+        var table = ResultTable.Clients(result);
+        var at = Array.IndexOf(table.Columns, "p99 ms");
+        var values = result.Operations.Select(group => group.Latency)
+            .Select(latency => latency.Count == 0 ? "-" : ResultTable.Milliseconds(latency.Percentile(0.9)));
+        string[] Insert(string[] cells, string cell) => [.. cells[..at], cell, .. cells[at..]];
+
+        return table with { Columns = Insert(table.Columns, "p90 ms"), Rows = [.. table.Rows.Zip(values, Insert)] };
+    }
+
+    private static void WriteSteps(StringBuilder page, LoadResult result)
+    {
+        if (result.Steps.Count == 0)
+        {
+            return;
+        }
+
+        // At most about twelve labels fit on the axis.
+        var stride = (result.Steps.Count + 11) / 12;
+        var marks = result.Steps.Index().Where(step => step.Index % stride == 0).Select(step =>
+            (step.Index + 0.0, $"{step.Item.Number}: {ResultTable.Rate(WantedRate(step.Item))}/s"));
+        var series = Timed(result).Select(client => OverSteps(result, client))
+            .Where(one => one.Points.Any(point => !double.IsNaN(point.Y)));
+        page.Append("<section><h2>Latency by step (99th percentile)</h2>");
+        new LineChart
+        {
+            Id = "ramp", XTitle = "step and wanted rate", YTitle = "milliseconds", IsLogarithmic = true,
+            XMarks = [.. marks], HasDots = true,
+        }.Draw(page, [.. series]);
+        Html.Table(page, "steps", ResultTable.Steps(result));
+        page.Append("</section>");
+    }
+
+    private static double WantedRate(StepTotal step) => step.PerSecond(step.Operations.Sum(group => group.Arrived));
+
+    private static ChartSeries OverSteps(LoadResult result, int client)
+    {
+        var name = result.Operations[client].Client;
+        var points = result.Steps
+            .Select(step => step.Operations.FirstOrDefault(group => group.Client == name)?.Latency)
+            .Select((latency, at) => (at + 0.0, latency?.Count > 0 ? latency.Percentile(0.99) / 1000.0 : double.NaN));
+        return new ChartSeries(name, client % StylesMax, [.. points]);
+    }
+
+    private static void WriteComparison(StringBuilder page, Comparison comparison)
+    {
+        page.Append("<section id=\"comparison\"><h2>Comparison</h2>");
+        Html.List(page, [.. comparison.Summaries(), .. comparison.Warnings().Select(text => $"Warning: {text}")]);
+        var names = comparison.After.Operations.Concat(comparison.Before.Operations)
+            .Select(group => group.Client).Distinct().ToList();
+        var before = Curves(comparison.Before).Select(curve => curve with
+        {
+            Name = $"{curve.Name} (before)", Style = names.IndexOf(curve.Name) % StylesMax, IsDashed = true,
+        });
+        DrawCurves(page, "compared-percentiles", [.. Curves(comparison.After), .. before]);
+        foreach (var (index, table) in ComparisonOutput.Tables(comparison).Index())
+        {
+            Html.Table(page, $"changes-{index}", table);
+        }
+
+        page.Append("<p class=\"soft\">All other sections show the run \"After\".</p></section>");
     }
 
     private static void WriteTimeline(StringBuilder page, LoadResult result)
@@ -147,20 +183,24 @@ public static class HtmlReport
         }
     }
 
-    /// <summary>Draws latency by percentile, on an axis where 90 %, 99 % and 99.9 % are evenly spaced.</summary>
     private static void WriteCurve(StringBuilder page, LoadResult result)
     {
-        var series = Timed(result).Where(client => result.Operations[client].Latency.Count > 0).Select(client =>
-            new ChartSeries(result.Operations[client].Client, client % StylesMax,
-                Curve(result.Operations[client].Latency)));
         page.Append("<section><h2>Latency by percentile</h2>");
-        new LineChart
-        {
-            Id = "percentiles", XTitle = "", YTitle = "milliseconds", IsLogarithmic = true,
-            XMarks = [.. Marks.Select(mark => (-Math.Log10(1 - mark.Share), mark.Text))],
-        }.Draw(page, [.. series]);
+        DrawCurves(page, "percentiles", [.. Curves(result)]);
         page.Append("</section>");
     }
+
+    /// <summary>Draws latency by percentile, on an axis where 90 %, 99 % and 99.9 % are evenly spaced.</summary>
+    private static void DrawCurves(StringBuilder page, string id, ChartSeries[] curves) => new LineChart
+    {
+        Id = id, XTitle = "percentile", YTitle = "milliseconds", IsLogarithmic = true,
+        XMarks = [.. Marks.Select(mark => (-Math.Log10(1 - mark.Share), mark.Text))],
+    }.Draw(page, curves);
+
+    private static IEnumerable<ChartSeries> Curves(LoadResult result) => Timed(result)
+        .Where(client => result.Operations[client].Latency.Count > 0)
+        .Select(client => new ChartSeries(
+            result.Operations[client].Client, client % StylesMax, Curve(result.Operations[client].Latency)));
 
     /// <summary>Returns the curve up to the highest percentile that the number of samples supports.</summary>
     private static (double X, double Y)[] Curve(LatencyHistogram latency)
@@ -197,10 +237,12 @@ public static class HtmlReport
     private static void WriteServer(StringBuilder page, LoadResult result)
     {
         page.Append("<section><h2>CPU usage of the server and the generator</h2>");
+        var isMerged = result.Run.Contains('+', StringComparison.Ordinal);
         var generator = new ChartSeries(
-            "generator", 6, [.. result.Seconds.Select(second => (second.At, second.Busy * 100))]);
+            isMerged ? "busiest generator" : "generator", 6,
+            [.. result.Seconds.Select(second => (second.At, second.Busy * 100))]);
         var server = new ChartSeries(
-            "server (all nodes)", 0, [.. result.Seconds.Select(second => (second.At, second.ServerCpu * 100))]);
+            Servers, 0, [.. result.Seconds.Select(second => (second.At, second.ServerCpu * 100))]);
         var isKnown = result.Seconds.Any(second => !double.IsNaN(second.ServerCpu));
         new LineChart { Id = "cpu", XTitle = "seconds", YTitle = "% of one core", Events = result.Happenings }
             .Draw(page, isKnown ? [server, generator] : [generator]);
@@ -213,7 +255,7 @@ public static class HtmlReport
 
         page.Append("<section><h2>Server memory and open connections</h2>");
         new LineChart { Id = "memory", XTitle = "seconds", YTitle = "MiB resident", Events = result.Happenings }
-            .Draw(page, [new ChartSeries("server (all nodes)", 0, [.. result.Seconds.Select(second =>
+            .Draw(page, [new ChartSeries(Servers, 0, [.. result.Seconds.Select(second =>
                 (second.At, second.ServerMemory == 0 ? double.NaN : second.ServerMemory / 1048576.0))])]);
         new LineChart { Id = "connections", XTitle = "seconds", YTitle = "open connections" }
             .Draw(page, [new ChartSeries(
@@ -242,9 +284,6 @@ public static class HtmlReport
     private static ChartSeries Over(LoadResult result, int client, Func<OperationSecond, double> value) => new(
         result.Operations[client].Client, client % StylesMax,
         [.. result.Seconds.Select(second => (second.At, value(second.Operations[client])))]);
-
-    private static void Tile(StringBuilder page, long number, string text) => page.Append(
-        CultureInfo.InvariantCulture, $"<div class=\"tile\"><b>{number:N0}</b><span>{Html.Text(text)}</span></div>");
 
     private static string Style()
     {

@@ -5,7 +5,10 @@ namespace MailCluster.LoadTest.Reporting;
 
 /// <param name="Style">The index of a colour in the style sheet, from 0 to 7.</param>
 /// <param name="Points">The data points. A y value of NaN leaves a gap.</param>
-internal sealed record ChartSeries(string Name, int Style, IReadOnlyList<(double X, double Y)> Points);
+internal sealed record ChartSeries(string Name, int Style, IReadOnlyList<(double X, double Y)> Points)
+{
+    public bool IsDashed { get; init; }
+}
 
 /// <summary>Draws a line chart as SVG, with a linear or logarithmic y axis.</summary>
 internal sealed class LineChart
@@ -30,6 +33,9 @@ internal sealed class LineChart
     /// <summary>True for a logarithmic y axis.</summary>
     public bool IsLogarithmic { get; init; }
 
+    /// <summary>True marks each point, for a chart that has only a few.</summary>
+    public bool HasDots { get; init; }
+
     /// <summary>The positions and labels of the x axis ticks, or null for round numbers.</summary>
     public IReadOnlyList<(double X, string Text)>? XMarks { get; init; }
 
@@ -44,13 +50,15 @@ internal sealed class LineChart
         page.Append("<div class=\"legend\">");
         foreach (var one in series)
         {
-            page.Append(CultureInfo.InvariantCulture, $"<span><i class=\"b{one.Style}\"></i>{Html.Text(one.Name)}</span>");
+            page.Append(CultureInfo.InvariantCulture,
+                $"<span><i class=\"b{one.Style}{Dashes(one)}\"></i>{Html.Text(one.Name)}</span>");
         }
 
         page.Append("</div>");
         var points = series.SelectMany(one => one.Points).Where(point => !double.IsNaN(point.Y)).ToArray();
         var xMax = Math.Max(
             points.Length == 0 ? 1 : points.Max(point => point.X), XMarks?.Max(mark => mark.X) ?? XMost);
+        xMax = xMax > 0 ? xMax : 1;
         var yMax = points.Length == 0 ? 1 : Math.Max(points.Max(point => point.Y), 0.001);
         var (low, high, marks) = IsLogarithmic
             ? Powers(points.Select(point => point.Y).Where(y => y > 0).DefaultIfEmpty(1).Min(), yMax)
@@ -83,6 +91,10 @@ internal sealed class LineChart
         foreach (var one in series)
         {
             DrawSeries(page, one, xMax, low, high);
+            if (HasDots)
+            {
+                DrawDots(page, one, xMax, low, high);
+            }
         }
 
         page.Append("</svg>");
@@ -90,7 +102,7 @@ internal sealed class LineChart
 
     private void DrawSeries(StringBuilder page, ChartSeries series, double xMax, double low, double high)
     {
-        page.Append(CultureInfo.InvariantCulture, $"<path class=\"series s{series.Style}\" d=\"");
+        page.Append(CultureInfo.InvariantCulture, $"<path class=\"series s{series.Style}{Dashes(series)}\" d=\"");
         var group = (series.Points.Count + PointsMax - 1) / PointsMax;
         var isBroken = true;
         foreach (var points in series.Points.Chunk(Math.Max(1, group)))
@@ -109,6 +121,17 @@ internal sealed class LineChart
 
         page.Append(CultureInfo.InvariantCulture, $"\"><title>{Html.Text(series.Name)}</title></path>");
     }
+
+    private void DrawDots(StringBuilder page, ChartSeries series, double xMax, double low, double high)
+    {
+        foreach (var (x, y) in series.Points.Where(point => !double.IsNaN(point.Y)))
+        {
+            page.Append(CultureInfo.InvariantCulture,
+                $"<circle class=\"dot s{series.Style}\" cx=\"{XOf(x, xMax):0.#}\" cy=\"{YOf(y, low, high):0.#}\" r=\"3\"/>");
+        }
+    }
+
+    private static string Dashes(ChartSeries series) => series.IsDashed ? " dashed" : "";
 
     private static double XOf(double x, double max) => Left + (x / max * (Width - Left - Right));
 
