@@ -142,7 +142,7 @@ class ServedNode:
              "--token-file", self.path("data/admin.token")],
             capture_output=True, text=True, check=False, preexec_fn=self.others.enter)
         lines = [json.loads(line) for line in run.stdout.splitlines() if line.startswith("{")]
-        if not lines or lines[-1]["kind"] != "end":
+        if not lines or lines[-1]["kind"] != "end" or "fault" in lines[-1]:
             raise SystemExit(run.stdout[-2000:] + run.stderr[-2000:])
         self.has_users = True
         return [line for line in lines if line["kind"] == "second"], lines[-1]

@@ -73,7 +73,7 @@ class Run:
             elif row["kind"] == "end":
                 self.end = row
         code = self.process.wait()
-        if self.end is None:
+        if self.end is None or code == 69:  # the run or its check is incomplete
             raise SystemExit(f"{self.scenario} against {self.target['name']} ended with {code}")
 
     def record(self, **more):

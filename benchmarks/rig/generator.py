@@ -69,8 +69,9 @@ class Generator:
                     self.end = entry
                 else:
                     progress(entry["text"])
-            if not is_running and not self.end:
-                raise SystemExit(f"The load generator exited with code {self.process.returncode}.")
+            if not is_running and (not self.end or "fault" in self.end):
+                raise SystemExit(
+                    f"The load generator exited with code {self.process.returncode}. {self.end.get('fault', '')}")
             if len(self.seconds) > known or not is_running:
                 return is_running
             time.sleep(0.1)

@@ -47,7 +47,7 @@ internal sealed class AdminApi : IDisposable
 
         var made = 0;
         await Parallel.ForEachAsync(
-            Enumerable.Range(0, users.Count),
+            users.Own,
             new ParallelOptions { MaxDegreeOfParallelism = UsersAtOnce, CancellationToken = cancellationToken },
             async (user, stop) =>
             {

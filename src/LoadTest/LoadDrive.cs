@@ -1,6 +1,8 @@
 using MailCluster.LoadTest.Clients;
+using MailCluster.LoadTest.Judging;
 using MailCluster.LoadTest.Loops;
 using MailCluster.LoadTest.Measuring;
+using MailCluster.LoadTest.Results;
 using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.LoadTest;
@@ -18,22 +20,30 @@ internal sealed class LoadDrive : WheelTimer
     private readonly List<ArrivalTimer> _arrivals = [];
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly EndTimer _end;
+    private readonly StepSchedule _steps;
+    private readonly CapacitySearch? _search;
     private long _origin;
+
+    /// <summary>The nanoseconds from the start until the arrivals stopped.</summary>
+    private long _stoppedAt = long.MaxValue;
+
     private TimeSpan _cpu;
     private long _rowAt;
     private double _serverCpu = double.NaN;
     private long _serverMemory;
 
-    public LoadDrive(RunContext run, Scenario scenario, TimeSpan grace, Action<RunSecond> second)
+    public LoadDrive(RunContext run, TimeSpan grace, Action<RunSecond> second)
     {
         _run = run;
-        _scenario = scenario;
+        _scenario = run.Scenario;
+        _steps = new StepSchedule(run.Loop, _scenario);
+        _search = _scenario.FindsCapacity ? new CapacitySearch(_scenario) : null;
         _grace = grace;
         _second = second;
         _end = new EndTimer(this);
-        foreach (var plan in scenario.Clients)
+        foreach (var plan in _scenario.Clients)
         {
-            var meter = new OperationMeter(plan.Name);
+            var meter = new OperationMeter(plan.Name, _steps);
             _clients.Add((plan, Make(plan, meter), meter));
         }
     }
@@ -49,6 +59,17 @@ internal sealed class LoadDrive : WheelTimer
 
     public IEnumerable<ReasonCount> Reasons => _clients.SelectMany(entry => entry.Meter.Reasons);
 
+    public IEnumerable<CommandTotal> Commands => _clients.SelectMany(entry => entry.Meter.Commands.Totals());
+
+    /// <summary>The steps that have begun, or none if the run has only one.</summary>
+    public IEnumerable<StepTotal> Steps => Enumerable.Range(0, _steps.Count > 1 ? _steps.Count : 0)
+        .Where(step => _steps.StartOf(step) < ArrivalsEnd)
+        .Select(StepTotal);
+
+    public Capacity? Capacity => _search?.Capacity;
+
+    private long ArrivalsEnd => Math.Min(_stoppedAt, _run.Loop.Now - _origin);
+
     /// <summary>Sets the server's CPU and memory usage for the next per-second sample.</summary>
     public void SetServer(double cores, long memory) => (_serverCpu, _serverMemory) = (cores, memory);
 
@@ -56,6 +77,7 @@ internal sealed class LoadDrive : WheelTimer
     public void Start()
     {
         _origin = _run.Loop.ReadClock();
+        _steps.Origin = _origin;
         _rowAt = _origin;
         _cpu = Environment.CpuUsage.TotalTime;
         foreach (var (plan, clients, meter) in _clients)
@@ -64,9 +86,8 @@ internal sealed class LoadDrive : WheelTimer
             if (plan.Arrivals is { } arrivals)
             {
                 var random = new Random(unchecked((_scenario.Seed * 31) + _arrivals.Count + 1));
-                var timer = new ArrivalTimer(
-                    _run.Loop, new ArrivalProcess(arrivals, _scenario.Duration, random), clients, meter, _origin,
-                    HasRoom);
+                var process = new ArrivalProcess(arrivals, _scenario.Duration, random) { Part = _run.Part };
+                var timer = new ArrivalTimer(_run.Loop, process, clients, meter, _origin, HasRoom);
                 _arrivals.Add(timer);
                 timer.Start();
             }
@@ -85,6 +106,7 @@ internal sealed class LoadDrive : WheelTimer
         }
 
         _run.IsStopping = true;
+        _stoppedAt = _run.Loop.Now - _origin;
         foreach (var timer in _arrivals)
         {
             _run.Loop.Wheel.Clear(timer);
@@ -104,6 +126,7 @@ internal sealed class LoadDrive : WheelTimer
     {
         var now = _run.Loop.Now;
         Sample(now - _rowAt);
+        JudgeSteps();
         if (_run.Fault is { } fault)
         {
             _ended.TrySetException(fault);
@@ -138,7 +161,39 @@ internal sealed class LoadDrive : WheelTimer
             Sample(Math.Max(Second, _run.Loop.Now - _rowAt));
         }
 
+        JudgeSteps();
         _ended.TrySetResult();
+    }
+
+    /// <summary>In a search for the capacity, judges the steps that are over, and stops at the first failure.</summary>
+    private void JudgeSteps()
+    {
+        while (_search is { HasFailed: false, NextStep: var index } && index < _steps.Count
+            && _steps.EndOf(index) <= ArrivalsEnd)
+        {
+            var step = StepTotal(index);
+            var waited = ((_run.Loop.Now - _origin) / 1e9) - step.To;
+            if (waited < _search.Patience && step.Operations.Any(group => group.LeftOver > 0))
+            {
+                return;
+            }
+
+            var commands = _clients.SelectMany(entry => entry.Meter.Commands.Totals(index, 1));
+            _run.Events.Add(_search.Judge(step, [.. commands]));
+            if (_search.HasFailed)
+            {
+                Stop();
+            }
+        }
+    }
+
+    private StepTotal StepTotal(int step)
+    {
+        var groups = _clients
+            .Where(entry => entry.Plan.Arrivals is not null)
+            .Select(entry => entry.Meter.Step(step).Total(entry.Plan));
+        var end = Math.Min(_steps.EndOf(step), ArrivalsEnd);
+        return new StepTotal(step + 1, _steps.StartOf(step) / 1e9, end / 1e9, [.. groups]);
     }
 
     private bool HasRoom() => _scenario.Concurrency == 0

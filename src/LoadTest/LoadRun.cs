@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography;
 using MailCluster.LoadTest.Chaos;
 using MailCluster.LoadTest.Clients;
@@ -16,38 +17,55 @@ public static class LoadRun
     /// <summary>If the token is cancelled, returns the results so far and skips the ledger check.</summary>
     public static async Task<LoadResult> RunAsync(LoadWishes wishes, CancellationToken cancellationToken)
     {
-        var scenario = WithReadyFiles(wishes);
+        var result = await PlayAsync(wishes, cancellationToken);
+        return (result.Fault ?? result.CheckFault) is { } fault ? throw new LoadFaultException(fault) : result;
+    }
+
+    /// <summary>Like <see cref="RunAsync"/>, but an error after the start becomes part of the result.</summary>
+    internal static async Task<LoadResult> PlayAsync(LoadWishes wishes, CancellationToken cancellationToken)
+    {
+        var scenario = await WithTargetsAsync(wishes, cancellationToken);
+        var part = wishes.Part;
         wishes.Chaos.Check(wishes.ReadyFiles, scenario.Duration, wishes.Partition is not null);
-        await Preflight.CheckAsync(scenario, wishes.AdminToken is not null, cancellationToken);
+        await Preflight.CheckAsync(
+            ScenarioShare.Of(scenario, part), wishes.AdminToken is not null, part.Count, cancellationToken);
         using var watch = new ServerWatch(scenario.Targets, wishes.Groups);
         var run = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(6));
-        var users = new Population(scenario.Users, Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16)));
+        var users = new Population(scenario.Users, Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(16)), part);
         await MakeUsersAsync(wishes, scenario, users, cancellationToken);
 
-        using var ledger = Ledger.Create(wishes.LedgerPath, Head(scenario, users, run));
+        using var ledger = Ledger.Create(wishes.LedgerPath, Head(scenario, users, run, part));
         using var loop = new EventLoop(wishes.Time);
         var targets = new TargetSet(scenario.Targets);
         var events = new RunEvents(wishes.Time, wishes.Happened);
-        var context = new RunContext(loop, scenario, targets, users, run) { Ledger = ledger, Events = events };
+        var context = new RunContext(loop, scenario, part, targets, users, run) { Ledger = ledger, Events = events };
         loop.TurnEnded = ledger.Write;
         var seconds = new List<RunSecond>();
-        var drive = new LoadDrive(context, scenario, wishes.Grace, second =>
+        var drive = new LoadDrive(context, wishes.Grace, second =>
         {
             seconds.Add(second);
             wishes.Second?.Invoke(second);
         });
-        await DriveAsync(wishes, loop, drive, watch, targets, ledger, events, cancellationToken);
+        await WaitForStartAsync(wishes, cancellationToken);
+        var driving = DriveAsync(wishes, loop, drive, watch, targets, ledger, events, cancellationToken);
+        var fault = await FaultOf(driving, cancellationToken);
         var ended = wishes.Time.GetTimestamp();
-        await Ignoring(watch.WaitUntilIdleAsync(wishes.Time, wishes.Settling, cancellationToken));
+        var resting = watch.WaitUntilIdleAsync(wishes.Time, wishes.Settling, cancellationToken);
+        var restFault = await FaultOf(resting, cancellationToken);
 
         var operations = drive.Totals.ToArray();
         var reasons = drive.Reasons.ToArray();
         var result = new LoadResult
         {
             Scenario = scenario,
+            Part = part,
             Run = run,
+            Started = events.Started,
             LedgerPath = wishes.LedgerPath,
             Operations = operations,
+            Commands = [.. drive.Commands],
+            Steps = [.. drive.Steps],
+            Capacity = drive.Capacity,
             Reasons = reasons,
             Seconds = seconds,
             Happenings = events.Kept,
@@ -55,15 +73,56 @@ public static class LoadRun
             Bottlenecks = Bottleneck.Find(seconds, operations, reasons),
             ServerCpuSeconds = watch.CpuSeconds,
             Rest = wishes.Time.GetElapsedTime(ended),
+            Fault = fault ?? restFault,
         };
-        if (!scenario.Checks || cancellationToken.IsCancellationRequested)
+        if (scenario.Checks && fault is null && !cancellationToken.IsCancellationRequested)
         {
-            return result;
+            result = await WithCheckAsync(wishes, result, targets.All[0].Target, cancellationToken);
         }
 
-        var checking = CheckAsync(wishes, targets.All[0].Target, cancellationToken);
-        await Ignoring(checking);
-        return checking.IsCompletedSuccessfully ? result with { Verdict = await checking } : result;
+        return result with { IsInterrupted = cancellationToken.IsCancellationRequested };
+    }
+
+    /// <summary>Awaits a task, and returns why it failed. Cancellation by a signal is no failure.</summary>
+    private static async Task<string?> FaultOf(Task task, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await task;
+            return null;
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            return null;
+        }
+        catch (Exception exception) when (
+            exception is LoadFaultException or IOException or HttpRequestException or OperationCanceledException)
+        {
+            return exception.Message;
+        }
+        catch (Exception exception)
+        {
+            return $"The generator has a bug: {exception}";
+        }
+    }
+
+    private static async Task WaitForStartAsync(LoadWishes options, CancellationToken cancellationToken)
+    {
+        var now = options.Time.GetUtcNow();
+        if (options.Start?.After(now) is not { } start)
+        {
+            return;
+        }
+
+        if (start < now)
+        {
+            options.Happened?.Invoke(
+                $"the start time passed {DurationText.Say(now - start)} ago, so the clients start now");
+            return;
+        }
+
+        options.Happened?.Invoke($"the clients start at {start:u}, in {DurationText.Say(start - now)}");
+        await Task.Delay(start - now, options.Time, cancellationToken);
     }
 
     private static async Task DriveAsync(
@@ -144,8 +203,8 @@ public static class LoadRun
         }
     }
 
-    private static Task<LedgerVerdict> CheckAsync(
-        LoadWishes options, Target target, CancellationToken cancellationToken)
+    private static async Task<LoadResult> WithCheckAsync(
+        LoadWishes options, LoadResult result, Target target, CancellationToken cancellationToken)
     {
         var looks = new CheckWishes
         {
@@ -154,8 +213,17 @@ public static class LoadRun
             Admin = target.Admin,
             AdminToken = options.AdminToken,
             Time = options.Time,
+            Patience = options.CheckPatience,
         };
-        return LedgerCheck.SettleAsync(options.LedgerPath, looks, options.Settling, cancellationToken);
+        options.Checking?.Invoke(result with { CheckFault = "The generator exited before the check had ended." });
+        var checking = LedgerCheck.SettleAsync(options.LedgerPath, looks, options.Settling, cancellationToken);
+        var fault = await FaultOf(checking, cancellationToken);
+        if (!checking.IsCompletedSuccessfully)
+        {
+            return result with { CheckFault = fault };
+        }
+
+        return result with { Verdict = await checking };
     }
 
     private static async Task MakeUsersAsync(
@@ -168,26 +236,35 @@ public static class LoadRun
 
         var admin = scenario.Targets.First(target => target.Admin is not null).Admin!;
         using var api = new AdminApi(admin, options.AdminToken);
+        var count = users.Own.Count;
         var tenths = 0;
         await api.MakeAsync(users, made =>
         {
-            if (made * 10L / users.Count > Volatile.Read(ref tenths))
+            if (made * 10L / count > Volatile.Read(ref tenths))
             {
-                Volatile.Write(ref tenths, (int)(made * 10L / users.Count));
-                if (users.Count >= 1000)
+                Volatile.Write(ref tenths, (int)(made * 10L / count));
+                if (count >= 1000)
                 {
-                    options.Happened?.Invoke(FormattableString.Invariant($"{made:N0} of {users.Count:N0} users added"));
+                    options.Happened?.Invoke(FormattableString.Invariant($"{made:N0} of {count:N0} users added"));
                 }
             }
         }, cancellationToken);
-        options.Happened?.Invoke(FormattableString.Invariant($"{users.Count:N0} users are ready"));
+        options.Happened?.Invoke(FormattableString.Invariant($"{count:N0} users are ready"));
     }
 
-    private static Scenario WithReadyFiles(LoadWishes options) => options.ReadyFiles.Count == 0
-        ? options.Scenario
-        : options.Scenario with { Targets = [.. options.ReadyFiles.Select(file => ReadyFile.Read(file).Target)] };
+    private static async Task<Scenario> WithTargetsAsync(LoadWishes options, CancellationToken cancellationToken)
+    {
+        var scenario = options.Scenario;
+        if (options.ReadyFiles.Count > 0)
+        {
+            return scenario with { Targets = [.. options.ReadyFiles.Select(file => ReadyFile.Read(file).Target)] };
+        }
 
-    private static LedgerHead Head(Scenario scenario, Population users, string run)
+        var targets = await HostNames.ResolveAsync(scenario.Targets, Dns.GetHostAddressesAsync, cancellationToken);
+        return scenario with { Targets = targets };
+    }
+
+    private static LedgerHead Head(Scenario scenario, Population users, string run, RunPart part)
     {
         var target = scenario.Targets[0];
         return new LedgerHead
@@ -204,6 +281,8 @@ public static class LoadRun
             Pop3 = target.Pop3?.ToString(),
             Pop3s = target.Pop3s?.ToString(),
             Admin = target.Admin?.ToString(),
+            Part = part.Count > 1 ? part : null,
+            HostName = HostNames.HostOf(target, "pop3s"),
         };
     }
 }

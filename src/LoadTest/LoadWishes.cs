@@ -55,6 +55,12 @@ public sealed record LoadWishes
 
     /// <summary>When the first client starts. Null means as soon as the users are ready.</summary>
     internal StartTime? Start { get; init; }
+
+    /// <summary>How long the check retries a mailbox that cannot be opened.</summary>
+    internal TimeSpan CheckPatience { get; init; } = new CheckWishes().Patience;
+
+    /// <summary>Receives the result before the check, in case the generator is killed during it.</summary>
+    internal Action<LoadResult>? Checking { get; init; }
 }
 
 /// <summary>The results of a load run.</summary>
@@ -127,16 +133,39 @@ public sealed record LoadResult
     internal double Elapsed => Seconds.Count == 0 ? 0 : Seconds[^1].At;
 
     /// <summary>Turns a count of the whole run into a rate. All reports use this, so that they agree.</summary>
-    /// <remarks>The period includes the wait for ordinary clients at the end, but not for abusive ones.</remarks>
-    internal double PerSecond(long count)
+    /// <remarks>The period includes the time to serve a backlog, but not the wait for a few slow clients.</remarks>
+    internal double PerSecond(long count) => count / Math.Max(1, Math.Max(ArrivalSeconds(), BacklogSeconds()));
+
+    private double ArrivalSeconds()
     {
-        var lastSuccess = Seconds.LastOrDefault(HasOrdinarySuccess)?.At ?? 0;
-        var arrivals = Math.Min(Elapsed, Scenario.Duration.TotalSeconds);
-        return count / Math.Max(1, Math.Max(arrivals, lastSuccess));
+        if (Steps.Count > 0)
+        {
+            return Steps[^1].To;
+        }
+
+        if (IsInterrupted)
+        {
+            return Seconds.LastOrDefault(second => second.Operations.Any(row => row.Arrived > 0))?.At ?? 0;
+        }
+
+        return Math.Min(Elapsed, Scenario.Duration.TotalSeconds);
     }
 
-    private bool HasOrdinarySuccess(RunSecond second) =>
-        second.Operations.Zip(Operations).Any(pair => pair.First.Done > 0 && pair.Second.Kind.IsOrdinary());
+    /// <summary>Returns when 95 % of the successes of ordinary clients had happened.</summary>
+    private double BacklogSeconds()
+    {
+        var missing = 0.95 * Operations.Where(group => group.Kind.IsOrdinary()).Sum(group => group.Done);
+        foreach (var second in Seconds)
+        {
+            missing -= second.Operations.Zip(Operations, (row, group) => group.Kind.IsOrdinary() ? row.Done : 0).Sum();
+            if (missing <= 0)
+            {
+                return second.At;
+            }
+        }
+
+        return Elapsed;
+    }
 }
 
 /// <param name="LeftOver">Operations that had neither completed nor failed when the run ended.</param>

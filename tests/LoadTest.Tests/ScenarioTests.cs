@@ -50,7 +50,7 @@ public sealed class ScenarioTests
     [InlineData("\"rate\": 5", "\"rate\": 5, \"steps\": []", "needs either \"rate\" (per second) or \"steps\"")]
     [InlineData("\"10s\"", "\"ten seconds\"", "duration: must be a duration")]
     [InlineData("\"inbound\"", "\"outbound\"", "clients[0].kind: must be one of inbound, submission, pop3")]
-    [InlineData("127.0.0.1:2525", "localhost", "targets[0].smtp: must be address:port")]
+    [InlineData("127.0.0.1:2525", "localhost", "targets[0].smtp: must be address:port or name:port")]
     [InlineData("\"kind\": \"inbound\",", "\"kind\": \"inbound\", \"delete\": 1,", "clients[0].delete: there is no such")]
     [InlineData("\"kind\": \"inbound\",", "\"kind\": \"inbound\", \"tenant\": 2,", "uses tenant 2, but the number of tenants is 1")]
     [InlineData("\"clients\": [{ \"kind\": \"inbound\", \"arrivals\": { \"rate\": 5 } }]", "\"clients\": []", "at least one kind")]

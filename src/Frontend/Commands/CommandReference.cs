@@ -26,11 +26,12 @@ internal static class CommandReference
         (ExitCode.Refused, "The request was refused, or a check found an error."),
         (ExitCode.Usage, "The command line is wrong."),
         (ExitCode.NoInput, "An input file is missing or has the wrong format."),
-        (ExitCode.NoNode, "No node answers."),
+        (ExitCode.NoNode, "No node answers, or a load test could not be completed."),
         (ExitCode.Defect, "An internal error. Please report it."),
         (ExitCode.System, "A port, a certificate, the data directory or the database cannot be used."),
         (ExitCode.NotAllowed, "The admin token is missing or wrong."),
         (ExitCode.Configuration, "The configuration is invalid."),
+        (LoadTest.Judging.RunExitCode.Threshold, "A load test did not meet a threshold."),
     ];
 
     public static string Write(RootCommand root)

@@ -65,7 +65,7 @@ internal sealed class LoadCommand
 
     private readonly Option<string?> _pop3s = new("--pop3s")
     {
-        Description = "With --check, connects to POP3 over TLS at this address:port instead of the one in the ledger",
+        Description = "With --check, connects to POP3 over TLS at this host:port instead of the one in the ledger",
     };
 
     private readonly Option<string?> _pop3 = new("--pop3") { Description = "Like --pop3s, but without TLS" };
@@ -139,6 +139,13 @@ internal sealed class LoadCommand
                 result.AddError("Give a scenario (scenarios/smoke.json), or --check LEDGER, or --sink.");
             }
         });
+        command.Validators.Add(result =>
+        {
+            if (result.GetValue(load._scenario) is null && load._output.NamesResultFiles(result))
+            {
+                result.AddError("--result and --junit need a scenario.");
+            }
+        });
         command.SetExamples("load scenarios/sink-smtp.json --duration 10s");
         command.SetAction((arguments, cancellationToken) => load.RunAsync(arguments, cancellationToken));
         return command;
@@ -169,12 +176,20 @@ internal sealed class LoadCommand
 
     private async Task<int> DriveAsync(ParseResult arguments, CancellationToken cancellationToken)
     {
-        var scenario = _changes.Apply(arguments, ScenarioFile.Read(arguments.GetRequiredValue(_scenario)!));
+        var path = arguments.GetRequiredValue(_scenario)!;
+        var scenario = _changes.Apply(arguments, ScenarioFile.Read(path));
         var part = _parts.Part(arguments);
         var start = _parts.Start(arguments, _time.GetUtcNow());
+        if (scenario.FindsCapacity && part.Count > 1)
+        {
+            throw new LoadFaultException(
+                "--find-capacity needs a single generator, because parts cannot stop each other. Give the scenario "
+                + "rising \"steps\" instead, and read the steps of the merged result.");
+        }
+
         if (arguments.GetValue(_dryRun))
         {
-            foreach (var line in ScenarioText.Explain(scenario))
+            foreach (var line in ScenarioText.Explain(scenario).Concat(ScenarioShare.Explain(scenario, part)))
             {
                 _terminal.Line(line);
             }
@@ -182,7 +197,8 @@ internal sealed class LoadCommand
             return ExitCode.Done;
         }
 
-        _output.Probe(arguments);
+        var ledger = Path.GetFullPath(arguments.GetValue(_ledger) ?? DefaultLedger(part));
+        _output.Probe(arguments, path, ledger);
         var view = new LoadView(_terminal, scenario, _output.IsJson(arguments));
         using var interrupt = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         using var first = EndBy(PosixSignal.SIGINT, interrupt);
@@ -192,7 +208,7 @@ internal sealed class LoadCommand
             Scenario = scenario,
             Part = part,
             Start = start,
-            LedgerPath = Path.GetFullPath(arguments.GetValue(_ledger) ?? DefaultLedger(part)),
+            LedgerPath = ledger,
             AdminToken = Token(arguments.GetValue(_tokenFile)),
             ReadyFiles = arguments.GetValue(_readyFile) ?? [],
             Chaos = arguments.GetValue(_chaos) is { } chaos ? ChaosPlan.Parse(chaos) : new ChaosPlan([]),
@@ -203,8 +219,9 @@ internal sealed class LoadCommand
             Time = _time,
             Second = view.Second,
             Happened = view.Happened,
+            Checking = result => _output.SaveEarly(arguments, result),
         };
-        var result = await view.ShowAsync(() => LoadRun.RunAsync(options, interrupt.Token));
+        var result = await view.ShowAsync(() => LoadRun.PlayAsync(options, interrupt.Token));
         return _output.Finish(arguments, result, _terminal, _time);
     }
 
@@ -226,10 +243,12 @@ internal sealed class LoadCommand
     {
         var token = Token(arguments.GetValue(_tokenFile));
         var target = arguments.GetValue(_readyFile) is [var file, ..] ? TargetOf(file) : null;
+        var pop3 = await HostNames.EndpointAsync(_pop3.Name, arguments.GetValue(_pop3), cancellationToken);
+        var pop3s = await HostNames.EndpointAsync(_pop3s.Name, arguments.GetValue(_pop3s), cancellationToken);
         var verdict = await LedgerCheck.SettleAsync(ledger, new CheckWishes
         {
-            Pop3 = Endpoint(_pop3.Name, arguments.GetValue(_pop3)) ?? target?.Pop3,
-            Pop3s = Endpoint(_pop3s.Name, arguments.GetValue(_pop3s)) ?? target?.Pop3s,
+            Pop3 = pop3 ?? target?.Pop3,
+            Pop3s = pop3s ?? target?.Pop3s,
             Admin = target?.Admin,
             AdminToken = token,
             Time = _time,
@@ -259,7 +278,7 @@ internal sealed class LoadCommand
 
     private static Target TargetOf(string readyFile) => ReadyFile.Read(readyFile).Target;
 
-    /// <summary>Returns the admin token from the given file, the environment or the default file, or else null.</summary>
+    /// <summary>Returns the admin token from the given file, the environment or the default file, or null.</summary>
     internal static string? Token(string? file)
     {
         if (file is null && AdminTarget.TokenOfEnvironment() is { } token)

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using MailCluster.Admin.Commands;
 using MailCluster.LoadTest;
 using MailCluster.LoadTest.Judging;
@@ -12,7 +13,7 @@ internal sealed class LoadOutput
 {
     private readonly Option<bool> _json = new("--json")
     {
-        Description = "Prints JSON lines: one per second, and one with the final result",
+        Description = "Prints JSON lines instead of text; the last one has the result",
     };
 
     private readonly Option<string?> _report = new("--report")
@@ -40,6 +41,9 @@ internal sealed class LoadOutput
 
     public bool IsJson(ParseResult arguments) => arguments.GetValue(_json);
 
+    public bool NamesResultFiles(CommandResult command) =>
+        command.GetResult(_result) is not null || command.GetResult(_junit) is not null;
+
     /// <summary>Fails before the work starts if a file could not be written afterwards.</summary>
     /// <param name="others">Other files of the command, which must not be overwritten.</param>
     public void Probe(ParseResult arguments, params string[] others)
@@ -57,6 +61,16 @@ internal sealed class LoadOutput
             {
                 throw new LoadFaultException($"{option.Name}: {path} is named twice. Give each file its own name.");
             }
+        }
+    }
+
+    /// <summary>Writes a preliminary result. <see cref="Finish"/> replaces it, and reports any error.</summary>
+    public void SaveEarly(ParseResult arguments, LoadResult result)
+    {
+        // An existing empty file may be a pipe, which must get only one result.
+        if (arguments.GetValue(_result) is { } path && new FileInfo(path) is not { Exists: true, Length: 0 })
+        {
+            TryWrite(path, _ => ResultFile.Write(path, result), []);
         }
     }
 

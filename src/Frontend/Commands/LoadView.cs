@@ -98,6 +98,10 @@ internal sealed class LoadView(Terminal terminal, Scenario? scenario, bool json)
         {
             Show(verdict);
         }
+        else if (result.Run.Contains('+', StringComparison.Ordinal))
+        {
+            terminal.Line("The mailboxes were not checked."); // a merged result has several ledgers
+        }
         else
         {
             terminal.Line(

@@ -34,7 +34,7 @@ internal static class ManualPage
             .SH EXIT STATUS
             0: done. 1: refused, with the reason. 64: the command line is wrong. 66: a file cannot be read or is not what it
             should be. 69: no node answers. 71: the node cannot start, or the store cannot be used. 77: the admin token
-            is missing or wrong. 78: the configuration is wrong.
+            is missing or wrong. 78: the configuration is wrong. 99: a load test did not meet a threshold.
 
             """.ReplaceLineEndings("\n"));
         return page.ToString();

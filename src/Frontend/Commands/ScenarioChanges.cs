@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
 using MailCluster.LoadTest;
+using MailCluster.LoadTest.Judging;
 using MailCluster.LoadTest.Scenarios;
 
 namespace MailCluster.Frontend.Commands;
@@ -9,6 +10,9 @@ namespace MailCluster.Frontend.Commands;
 /// <summary>The command-line options that override values in a scenario file.</summary>
 internal sealed class ScenarioChanges
 {
+    /// <summary>Long enough for a queue to build up, and short enough for a search to take minutes.</summary>
+    private static readonly TimeSpan CapacityStep = TimeSpan.FromSeconds(30);
+
     private readonly Option<string?> _duration = new("--duration")
     {
         Description = "Overrides the scenario's duration, such as 20s or 2m; its steps are shortened accordingly",
@@ -26,15 +30,32 @@ internal sealed class ScenarioChanges
         Description = "Overrides the first of the scenario's client IP addresses",
     };
 
+    private readonly Option<bool> _capacity = new("--find-capacity")
+    {
+        Description = "Raises all rates by a quarter every 30 s (or every --duration) until a threshold fails, and "
+            + "prints the capacity",
+    };
+
     public void AddTo(Command command)
     {
-        foreach (var option in new Option[] { _duration, _rate, _seed, _sourceFirst })
+        foreach (var option in new Option[] { _duration, _rate, _seed, _sourceFirst, _capacity })
         {
             command.Options.Add(option);
         }
     }
 
     public Scenario Apply(ParseResult arguments, Scenario scenario)
+    {
+        var changed = Override(arguments, scenario);
+        if (!arguments.GetValue(_capacity))
+        {
+            return changed;
+        }
+
+        return CapacitySearch.Ramp(changed, arguments.GetValue(_duration) is null ? CapacityStep : changed.Duration);
+    }
+
+    private Scenario Override(ParseResult arguments, Scenario scenario)
     {
         if (arguments.GetValue(_duration) is { } text)
         {

@@ -38,7 +38,7 @@ internal sealed class ArrivalTimer(
             LagMax = Math.Max(LagMax, now - _next);
             if (hasRoom())
             {
-                meter.Arrive();
+                meter.Arrive(origin + _next);
                 clients.Arrive(origin + _next);
             }
 

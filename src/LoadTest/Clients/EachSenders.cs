@@ -26,7 +26,7 @@ internal sealed class EachSenders(RunContext run, ClientPlan plan, OperationMete
 
     private async Task SendAsync(long intended)
     {
-        using var client = new SmtpClient(run, plan, _sizes);
+        using var client = new SmtpClient(run, plan, _sizes, meter.Commands);
         var outcome = await client.OpenAsync();
         if (outcome.IsDone)
         {

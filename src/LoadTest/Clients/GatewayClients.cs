@@ -46,11 +46,11 @@ internal sealed class GatewayClients(RunContext run, ClientPlan plan, OperationM
         var isPop3 = attack is 1 && target.Pop3 is not null;
         if (!await connection.ConnectAsync((isPop3 ? target.Pop3 : target.Smtp)!, run.StrangeSources.Next()))
         {
-            meter.Fail(Outcome.Lost(Stage.Connect, connection));
+            meter.Fail(Outcome.Lost(Stage.Connect, connection), run.Loop.Now - intended);
         }
         else if (!await connection.FillAsync())
         {
-            meter.Fail(Outcome.Lost(Stage.Greeting, connection));
+            meter.Fail(Outcome.Lost(Stage.Greeting, connection), run.Loop.Now - intended);
         }
         else
         {
@@ -69,7 +69,7 @@ internal sealed class GatewayClients(RunContext run, ClientPlan plan, OperationM
             }
             else
             {
-                meter.Fail(Outcome.Lost(Stage.Data, connection));
+                meter.Fail(Outcome.Lost(Stage.Data, connection), run.Loop.Now - intended);
             }
         }
 

@@ -10,12 +10,13 @@ namespace MailCluster.LoadTest.Clients;
 /// One user's HTTP/1.1 connection (RFC 9112). Unlike HttpClient, it runs on the event loop and uses the run's source
 /// addresses. It connects again after "Connection: close", with which a draining node sends its clients elsewhere.
 /// </summary>
-internal sealed class HttpConnection(RunContext run, int user, bool usesTls) : IDisposable
+internal sealed class HttpConnection(RunContext run, int user, bool usesTls, CommandMeter commands) : IDisposable
 {
     private const int LineMax = 64 << 10;
     private const int BodyMax = 256 << 20;
 
     private readonly ArrayBufferWriter<byte> _body = new();
+    private readonly CommandTimer _timer = new(commands);
     private Connection _connection = new(run.Loop);
     private string _host = "";
 
@@ -42,9 +43,15 @@ internal sealed class HttpConnection(RunContext run, int user, bool usesTls) : I
         _connection.Write(Encoding.UTF8.GetBytes(
             $"{(json is null ? "GET" : "POST")} {path} HTTP/1.1\r\nHost: {_host}\r\n"
             + $"Authorization: Basic {Convert.ToBase64String(login)}\r\n{content}\r\n{json}"));
-        return !await _connection.FlushAsync() || await ReadResponseAsync() is not { } status
-            ? Outcome.Lost(stage, _connection)
-            : status == 200 ? Outcome.Done : Outcome.Refused(stage, status);
+        if (!await _connection.FlushAsync() || await ReadResponseAsync() is not { } status)
+        {
+            return _timer.End(stage, Outcome.Lost(stage, _connection));
+        }
+
+        var outcome = status == 200 ? Outcome.Done : Outcome.Refused(stage, status);
+
+        // The session's redirect counts as part of the request that follows it.
+        return stage == Stage.Login && Location is not null ? outcome : _timer.End(stage, outcome);
     }
 
     private static int? NumberOf(string? text, NumberStyles style) =>
@@ -53,10 +60,15 @@ internal sealed class HttpConnection(RunContext run, int user, bool usesTls) : I
     private async ValueTask<Outcome> OpenAsync()
     {
         var target = run.Targets.Next();
-        (_connection, _host) = (new(run.Loop), target.Target.Jmap!.ToString());
-        return !await run.Sources.ConnectAsync(_connection, target.Jmap!) ? Outcome.Lost(Stage.Connect, _connection)
-            : usesTls && !await _connection.StartTlsAsync(run.Tls) ? Outcome.Lost(Stage.Tls, _connection)
-            : Outcome.Done;
+        _connection = new Connection(run.Loop);
+        _host = target.Target.Names?.GetValueOrDefault("jmap") ?? target.Target.Jmap!.ToString();
+        var outcome = _timer.End(Stage.Connect, await run.Sources.ConnectAsync(_connection, target.Jmap!), _connection);
+        if (!outcome.IsDone || !usesTls)
+        {
+            return outcome;
+        }
+
+        return _timer.End(Stage.Tls, await _connection.StartTlsAsync(target.TlsFor("jmap", run.Tls)), _connection);
     }
 
     private async ValueTask<int?> ReadResponseAsync()

@@ -73,7 +73,7 @@ internal sealed class IdleClients(RunContext run, ClientPlan plan, OperationMete
             }
             else
             {
-                meter.Fail(opened);
+                meter.Fail(opened, 0);
             }
 
             run.Connections--;
@@ -107,7 +107,8 @@ internal sealed class IdleClients(RunContext run, ClientPlan plan, OperationMete
             return Outcome.Lost(Stage.Connect, connection);
         }
 
-        if (isPop3 && encrypts && target.Pop3s is not null && !await connection.StartTlsAsync(run.Tls))
+        if (isPop3 && encrypts && target.Pop3s is not null
+            && !await connection.StartTlsAsync(target.TlsFor("pop3s", run.Tls)))
         {
             return Outcome.Lost(Stage.Tls, connection);
         }

@@ -7,10 +7,11 @@ using MailCluster.LoadTest.Measuring;
 namespace MailCluster.LoadTest.Clients;
 
 /// <summary>One IMAP connection.</summary>
-internal sealed class ImapClient(EventLoop loop) : IDisposable
+internal sealed class ImapClient(EventLoop loop, CommandMeter? commands = null) : IDisposable
 {
     private const int ResponseMax = 256 * 1024 * 1024;
 
+    private readonly CommandTimer _timer = new(commands);
     private int _commands;
 
     /// <summary>The result code for a continuation request ("+"), sent for a literal or during IDLE.</summary>
@@ -33,29 +34,31 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
         TargetAddresses target, SourcePool sources, System.Net.Security.SslClientAuthenticationOptions? tls)
     {
         var isImplicit = tls is not null && target.Imaps is not null;
-        if (!await sources.ConnectAsync(Connection, (isImplicit ? target.Imaps : target.Imap)!))
+        var isConnected = await sources.ConnectAsync(Connection, (isImplicit ? target.Imaps : target.Imap)!);
+        var outcome = _timer.End(Stage.Connect, isConnected, Connection);
+        if (outcome.IsDone && isImplicit)
         {
-            return Outcome.Lost(Stage.Connect, Connection);
+            outcome = _timer.End(Stage.Tls, await Connection.StartTlsAsync(target.TlsFor("imaps", tls!)), Connection);
         }
 
-        if (isImplicit && !await Connection.StartTlsAsync(tls!))
+        if (outcome.IsDone)
         {
-            return Outcome.Lost(Stage.Tls, Connection);
+            outcome = End(Stage.Greeting, await ReadGreetingAsync());
         }
 
-        if (await ReadGreetingAsync() is var greeting and not 1)
+        if (!outcome.IsDone || tls is null || isImplicit)
         {
-            return End(Stage.Greeting, greeting);
+            return outcome;
         }
 
-        if (tls is null || isImplicit)
+        Write("STARTTLS");
+        var starts = await Connection.FlushAsync() ? await ReadAsync() : 0;
+        if (starts != 1)
         {
-            return Outcome.Done;
+            return End(Stage.Tls, starts);
         }
 
-        var starts = await AskAsync(Stage.Tls, "STARTTLS");
-        return !starts.IsDone ? starts
-            : await Connection.StartTlsAsync(tls) ? Outcome.Done : Outcome.Lost(Stage.Tls, Connection);
+        return _timer.End(Stage.Tls, await Connection.StartTlsAsync(target.TlsFor("imap", tls)), Connection);
     }
 
     public ValueTask<Outcome> LogInAsync(Population users, int user) =>
@@ -66,7 +69,7 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
     {
         Write(command);
         var code = await Connection.FlushAsync() ? await ReadAsync() : 0;
-        return code == 1 ? Outcome.Done : End(stage, code);
+        return End(stage, code);
     }
 
     /// <summary>Runs IDLE for the given time.</summary>
@@ -85,13 +88,18 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
     {
         Write("IDLE");
         var code = await Connection.FlushAsync() ? await ReadAsync() : 0;
-        return code == Waits ? Outcome.Done : End(Stage.Idle, code == 1 ? Outcome.Bad : code);
+        return code switch
+        {
+            Waits => End(Stage.Idle, 1),
+            1 => End(Stage.Idle, Outcome.Bad),
+            _ => End(Stage.Idle, code),
+        };
     }
 
     public async ValueTask<Outcome> EndIdleAsync()
     {
         var code = await SendDoneAsync() ? await ReadAsync() : 0;
-        return code == 1 ? Outcome.Done : End(Stage.Idle, code);
+        return OutcomeOf(Stage.Idle, code);
     }
 
     /// <summary>Continues an IDLE until the session ends, and returns why it ended.</summary>
@@ -107,7 +115,7 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
             var code = await ReadAsync();
             loop.Wheel.Clear(timer);
             await timer.Sending;
-            outcome = code == 1 ? await BeginIdleAsync() : End(Stage.Idle, code);
+            outcome = code == 1 ? await BeginIdleAsync() : OutcomeOf(Stage.Idle, code);
         }
 
         return outcome;
@@ -119,8 +127,12 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
         return Connection.FlushAsync();
     }
 
-    private void Write(string command) => Connection.Write(
-        Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"a{++_commands} {command}\r\n")));
+    private void Write(string command)
+    {
+        _timer.Restart();
+        Connection.Write(
+            Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"a{++_commands} {command}\r\n")));
+    }
 
     private async ValueTask<int> ReadGreetingAsync()
     {
@@ -234,8 +246,15 @@ internal sealed class ImapClient(EventLoop loop) : IDisposable
             && Utf8Parser.TryParse(line[(at + 1)..], out octets, out var length) && at + length + 4 == line.Length;
     }
 
-    private Outcome End(Stage stage, int code) =>
-        code == 0 ? Outcome.Lost(stage, Connection) : Outcome.Refused(stage, code);
+    /// <summary>Records the end of a command, whose code is 1 if it succeeded.</summary>
+    private Outcome End(Stage stage, int code) => _timer.End(stage, OutcomeOf(stage, code));
+
+    private Outcome OutcomeOf(Stage stage, int code) => code switch
+    {
+        1 => Outcome.Done,
+        0 => Outcome.Lost(stage, Connection),
+        _ => Outcome.Refused(stage, code),
+    };
 
     private sealed class IdleRenewal(ImapClient client) : WheelTimer
     {

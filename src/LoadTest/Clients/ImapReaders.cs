@@ -37,7 +37,7 @@ internal sealed class ImapReaders(RunContext run, ClientPlan plan, OperationMete
     private async Task VisitAsync(long intended)
     {
         run.Connections++;
-        using var client = new ImapClient(run.Loop);
+        using var client = new ImapClient(run.Loop, meter.Commands);
         var user = run.Users.Draw(run.Random, plan.Tenant);
         var outcome = await client.OpenAsync(run.Targets.Next(), run.Sources, run.DrawTls(plan));
         if (outcome.IsDone)
@@ -114,7 +114,7 @@ internal sealed class ImapReaders(RunContext run, ClientPlan plan, OperationMete
             < 5 when uid > 0 => client.AskAsync(Stage.Store, Text(
                 $"UID STORE {uid} {(run.Random.Next(2) == 0 ? "+" : "-")}FLAGS ({Flags[run.Random.Next(Flags.Length)]})")),
             < 7 => client.AskAsync(Stage.Search, "UID SEARCH UNSEEN"),
-            < 9 => client.AskAsync(Stage.Fetch, "NOOP"),
+            < 9 => client.AskAsync(Stage.Noop, "NOOP"),
             _ => client.IdleAsync(new Pause(run.Loop), IdleNanoseconds),
         };
     }

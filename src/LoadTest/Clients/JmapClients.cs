@@ -42,7 +42,7 @@ internal sealed class JmapClients(RunContext run, ClientPlan plan, OperationMete
     {
         run.Connections++;
         var user = run.Users.Draw(run.Random, plan.Tenant);
-        using var http = new HttpConnection(run, user, plan.Tls > 0);
+        using var http = new HttpConnection(run, user, plan.Tls > 0, meter.Commands);
         var session = new JmapSession(http);
         try
         {

@@ -66,11 +66,11 @@ internal sealed class KeptSenders(RunContext run, ClientPlan plan, OperationMete
             if (client is not { IsOpen: true })
             {
                 client?.Dispose();
-                client = new SmtpClient(run, plan, _sizes);
+                client = new SmtpClient(run, plan, _sizes, meter.Commands);
                 var opened = await client.OpenAsync();
                 if (!opened.IsDone)
                 {
-                    meter.Fail(opened);
+                    meter.Fail(opened, run.Loop.Now - intended);
                     client.Dispose();
                     client = null;
                     continue;
@@ -104,7 +104,7 @@ internal sealed class KeptSenders(RunContext run, ClientPlan plan, OperationMete
             var outcome = await client.ReadEnvelopeAsync(meter);
             if (!outcome.IsDone)
             {
-                meter.Fail(outcome);
+                meter.Fail(outcome, run.Loop.Now - intended);
                 return;
             }
 
@@ -124,7 +124,7 @@ internal sealed class KeptSenders(RunContext run, ClientPlan plan, OperationMete
             }
             else
             {
-                meter.Fail(outcome);
+                meter.Fail(outcome, run.Loop.Now - intended);
             }
 
             if (!goesOn)

@@ -28,7 +28,7 @@ internal sealed class Pollers(RunContext run, ClientPlan plan, OperationMeter me
     private async Task PollAsync(long intended)
     {
         run.Connections++;
-        using var client = new Pop3Client(run.Loop);
+        using var client = new Pop3Client(run.Loop, meter.Commands);
         var user = run.Users.Draw(run.Random, plan.Tenant);
         var outcome = await client.OpenAsync(run.Targets.Next(), run.Sources, run.DrawTls(plan));
         if (outcome.IsDone)

@@ -6,11 +6,12 @@ using MailCluster.LoadTest.Measuring;
 namespace MailCluster.LoadTest.Clients;
 
 /// <summary>One POP3 connection.</summary>
-internal sealed class Pop3Client(EventLoop loop) : IDisposable
+internal sealed class Pop3Client(EventLoop loop, CommandMeter? commands = null) : IDisposable
 {
     private const int LineMax = 16 * 1024;
     private const int MessageMax = 256 * 1024 * 1024;
 
+    private readonly CommandTimer _timer = new(commands);
     private int _bodyTaken;
 
     public Connection Connection { get; } = new(loop);
@@ -27,24 +28,21 @@ internal sealed class Pop3Client(EventLoop loop) : IDisposable
         TargetAddresses target, SourcePool sources, System.Net.Security.SslClientAuthenticationOptions? tls)
     {
         var isImplicit = tls is not null && target.Pop3s is not null;
-        if (!await sources.ConnectAsync(Connection, (isImplicit ? target.Pop3s : target.Pop3)!))
+        var isConnected = await sources.ConnectAsync(Connection, (isImplicit ? target.Pop3s : target.Pop3)!);
+        var outcome = _timer.End(Stage.Connect, isConnected, Connection);
+        if (outcome.IsDone && isImplicit)
         {
-            return Outcome.Lost(Stage.Connect, Connection);
+            outcome = _timer.End(Stage.Tls, await Connection.StartTlsAsync(target.TlsFor("pop3s", tls!)), Connection);
         }
 
-        if (isImplicit && !await Connection.StartTlsAsync(tls!))
+        if (outcome.IsDone)
         {
-            return Outcome.Lost(Stage.Tls, Connection);
+            outcome = End(Stage.Greeting, await ReadStatusAsync());
         }
 
-        if (await ReadStatusAsync() is var greeting and not 1)
+        if (!outcome.IsDone || tls is null || isImplicit)
         {
-            return End(Stage.Greeting, greeting);
-        }
-
-        if (tls is null || isImplicit)
-        {
-            return Outcome.Done;
+            return outcome;
         }
 
         if (await AskAsync("STLS\r\n"u8) is var starts and not 1)
@@ -52,7 +50,7 @@ internal sealed class Pop3Client(EventLoop loop) : IDisposable
             return End(Stage.Tls, starts);
         }
 
-        return await Connection.StartTlsAsync(tls) ? Outcome.Done : Outcome.Lost(Stage.Tls, Connection);
+        return _timer.End(Stage.Tls, await Connection.StartTlsAsync(target.TlsFor("pop3", tls)), Connection);
     }
 
     public async ValueTask<Outcome> LogInAsync(Population users, int user)
@@ -66,19 +64,17 @@ internal sealed class Pop3Client(EventLoop loop) : IDisposable
 
         Connection.Write("PASS "u8);
         Connection.Write(users.Password(user));
-        return await AskAsync("\r\n"u8) is var pass and not 1 ? End(Stage.Login, pass) : Outcome.Done;
+        return End(Stage.Login, await AskAsync("\r\n"u8));
     }
 
-    public async ValueTask<Outcome> StatAsync() =>
-        await AskAsync("STAT\r\n"u8) is var code and not 1 ? End(Stage.Stat, code) : Outcome.Done;
+    public async ValueTask<Outcome> StatAsync() => End(Stage.Stat, await AskAsync("STAT\r\n"u8));
 
-    public async ValueTask<Outcome> QuitAsync() =>
-        await AskAsync("QUIT\r\n"u8) is var code and not 1 ? End(Stage.Quit, code) : Outcome.Done;
+    public async ValueTask<Outcome> QuitAsync() => End(Stage.Quit, await AskAsync("QUIT\r\n"u8));
 
     public async ValueTask<Outcome> MarkAsync(int number)
     {
         WriteNumbered("DELE "u8, number);
-        return await AskAsync(default) is var code and not 1 ? End(Stage.Dele, code) : Outcome.Done;
+        return End(Stage.Dele, await AskAsync(default));
     }
 
     /// <summary>Sends UIDL. The listing is then in <see cref="Message"/>.</summary>
@@ -109,20 +105,20 @@ internal sealed class Pop3Client(EventLoop loop) : IDisposable
             if (received.StartsWith(".\r\n"u8))
             {
                 _bodyTaken = 3;
-                return Outcome.Done;
+                return End(stage, 1);
             }
 
             var end = received.Length <= looked ? -1 : received[looked..].IndexOf("\r\n.\r\n"u8);
             if (end >= 0)
             {
                 _bodyTaken = looked + end + 5;
-                return Outcome.Done;
+                return End(stage, 1);
             }
 
             looked = Math.Max(0, received.Length - 4);
             if (received.Length > MessageMax || !await Connection.FillAsync())
             {
-                return Outcome.Lost(stage, Connection);
+                return End(stage, 0);
             }
         }
     }
@@ -192,6 +188,13 @@ internal sealed class Pop3Client(EventLoop loop) : IDisposable
         Connection.Advance(length);
     }
 
-    private Outcome End(Stage stage, int code) =>
-        code == 0 ? Outcome.Lost(stage, Connection) : Outcome.Refused(stage, code);
+    /// <summary>Records the end of a command, whose code is 1 if it succeeded.</summary>
+    private Outcome End(Stage stage, int code) => _timer.End(stage, OutcomeOf(stage, code));
+
+    private Outcome OutcomeOf(Stage stage, int code) => code switch
+    {
+        1 => Outcome.Done,
+        0 => Outcome.Lost(stage, Connection),
+        _ => Outcome.Refused(stage, code),
+    };
 }

@@ -78,7 +78,7 @@ internal sealed class PushClients(RunContext run, ClientPlan plan, OperationMete
         var isFirst = true;
         while (!run.IsStopping)
         {
-            var client = new ImapClient(run.Loop);
+            var client = new ImapClient(run.Loop, meter.Commands);
             _connections.Add(client.Connection);
             run.Connections++;
             var outcome = await EnterAsync(client, user);

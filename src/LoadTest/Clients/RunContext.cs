@@ -14,19 +14,30 @@ internal sealed class RunContext
 {
     private const int ContradictionsMax = 100;
 
+    /// <summary>Separates the random numbers of the parts, also from those of neighbouring seeds.</summary>
+    private const int SeedStride = 1_000_003;
+
     private long _number;
 
-    public RunContext(EventLoop loop, Scenario scenario, TargetSet targets, Population users, string run)
+    public RunContext(EventLoop loop, Scenario whole, RunPart part, TargetSet targets, Population users, string run)
     {
+        var scenario = ScenarioShare.Of(whole, part);
+        Scenario = scenario;
+        Part = part;
         Loop = loop;
         Targets = targets;
         Users = users;
         Sources = new SourcePool(scenario.Sources) { Failover = scenario.FailsOver ? targets : null };
-        StrangeSources = new SourcePool(scenario.Sources, scenario.Sources.Addresses);
+        StrangeSources = new SourcePool(scenario.Sources, whole.Sources.Addresses);
         Sizes = new SizeDistribution(scenario.Sizes);
         Message = new LoadMessage(run);
-        Random = new Random(scenario.Seed);
+        Random = new Random(unchecked(scenario.Seed + (part.Index * SeedStride)));
     }
+
+    /// <summary>This generator's share of the scenario.</summary>
+    public Scenario Scenario { get; }
+
+    public RunPart Part { get; }
 
     public EventLoop Loop { get; }
 
@@ -101,9 +112,9 @@ internal sealed class RunContext
     }
 
     /// <summary>Accepts any certificate, without downloading issuers or checking revocation.</summary>
-    public static SslClientAuthenticationOptions TlsOptions() => new()
+    public static SslClientAuthenticationOptions TlsOptions(string? host = null) => new()
     {
-        TargetHost = "load.invalid",
+        TargetHost = host ?? "load.invalid",
         EnabledSslProtocols = SslProtocols.None,
         CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
 #pragma warning disable CA5359 // test servers use self-signed certificates, and the test mail is not secret
@@ -164,6 +175,10 @@ internal sealed class TargetSet
 /// <summary>A target's endpoints, serialized for the socket system calls.</summary>
 internal sealed class TargetAddresses(Target target)
 {
+    /// <summary>The TLS options of the services that have a host name. A load balancer may route by it.</summary>
+    private readonly Dictionary<string, SslClientAuthenticationOptions>? _tls = target.Names?.ToDictionary(
+        name => name.Key, name => RunContext.TlsOptions(HostNames.HostOf(target, name.Key)));
+
     public Target Target => target;
 
     public bool IsReady { get; set; } = true;
@@ -185,4 +200,8 @@ internal sealed class TargetAddresses(Target target)
     public SocketAddress? Jmap { get; } = target.Jmap?.Serialize();
 
     public SocketAddress?[] Services => [Smtp, Submission, Submissions, Pop3, Pop3s, Imap, Imaps, Jmap];
+
+    /// <param name="key">The service's key in the scenario, such as "imaps".</param>
+    public SslClientAuthenticationOptions TlsFor(string key, SslClientAuthenticationOptions otherwise) =>
+        _tls?.GetValueOrDefault(key) ?? otherwise;
 }

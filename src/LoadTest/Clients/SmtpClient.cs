@@ -17,6 +17,7 @@ internal sealed class SmtpClient : IDisposable
     private readonly ClientPlan _plan;
     private readonly Connection _connection;
     private readonly SizeDistribution _sizes;
+    private readonly CommandTimer _timer;
     private readonly byte[] _queueId = new byte[QueueIdMax];
     private readonly int[] _users;
     private readonly int[] _accepted;
@@ -27,8 +28,9 @@ internal sealed class SmtpClient : IDisposable
     private long _number;
     private int _size;
 
-    public SmtpClient(RunContext run, ClientPlan plan, SizeDistribution sizes)
+    public SmtpClient(RunContext run, ClientPlan plan, SizeDistribution sizes, CommandMeter commands)
     {
+        _timer = new CommandTimer(commands);
         _run = run;
         _plan = plan;
         _sizes = sizes;
@@ -59,46 +61,39 @@ internal sealed class SmtpClient : IDisposable
         var target = _run.Targets.Next();
         var encrypts = _plan.Tls > 0 && _run.Random.NextDouble() < _plan.Tls;
         var isImplicit = Submits && encrypts && target.Submissions is not null;
-        var address = isImplicit ? target.Submissions : Submits ? target.Submission : target.Smtp;
-        if (!await _run.Sources.ConnectAsync(_connection, address!))
+        var (key, address) = (Submits, isImplicit) switch
         {
-            return Outcome.Lost(Stage.Connect, _connection);
+            (_, true) => ("submissions", target.Submissions),
+            (true, _) => ("submission", target.Submission),
+            _ => ("smtp", target.Smtp),
+        };
+        var outcome = _timer.End(Stage.Connect, await _run.Sources.ConnectAsync(_connection, address!), _connection);
+        if (outcome.IsDone && isImplicit)
+        {
+            outcome = _timer.End(Stage.Tls, await _connection.StartTlsAsync(target.TlsFor(key, _run.Tls)), _connection);
         }
 
-        if (isImplicit && !await _connection.StartTlsAsync(_run.Tls))
+        if (outcome.IsDone)
         {
-            return Outcome.Lost(Stage.Tls, _connection);
+            outcome = Expect(Stage.Greeting, await ReadReplyAsync(), 220);
         }
 
-        if (await ReadReplyAsync() is var greeting and not 220)
+        if (outcome.IsDone)
         {
-            return End(Stage.Greeting, greeting);
+            outcome = Expect(Stage.Ehlo, await AskAsync("EHLO load.invalid\r\n"u8), 250);
         }
 
-        if (await AskAsync("EHLO load.invalid\r\n"u8) is var ehlo and not 250)
+        if (outcome.IsDone && encrypts && !isImplicit)
         {
-            return End(Stage.Ehlo, ehlo);
+            outcome = await StartTlsAsync(target.TlsFor(key, _run.Tls));
         }
 
-        if (encrypts && !isImplicit)
+        if (outcome.IsDone && Submits)
         {
-            if (await AskAsync("STARTTLS\r\n"u8) is var starts and not 220)
-            {
-                return End(Stage.Tls, starts);
-            }
-
-            if (!await _connection.StartTlsAsync(_run.Tls))
-            {
-                return Outcome.Lost(Stage.Tls, _connection);
-            }
-
-            if (await AskAsync("EHLO load.invalid\r\n"u8) is var again and not 250)
-            {
-                return End(Stage.Ehlo, again);
-            }
+            outcome = await LogInAsync();
         }
 
-        return Submits ? await LogInAsync() : Outcome.Done;
+        return outcome;
     }
 
     /// <summary>Buffers MAIL, RCPT and DATA for the next message. The next flush sends them.</summary>
@@ -144,34 +139,43 @@ internal sealed class SmtpClient : IDisposable
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<Outcome> ReadEnvelopeAsync(OperationMeter notes)
     {
-        var mail = await ReadReplyAsync();
-        var refusal = mail is >= 200 and < 300 ? Outcome.Done : End(Stage.Mail, mail);
+        // Commands that fail only because an earlier one was refused are not counted.
+        _timer.Restart();
+        var mail = ExpectPositive(Stage.Mail, await ReadReplyAsync());
+        var refusal = mail;
         _acceptedCount = 0;
         for (var index = 0; index < _recipients; index++)
         {
             var code = await ReadReplyAsync();
+            var recipient = mail.IsDone ? ExpectPositive(Stage.Rcpt, code) : mail;
             if (code is >= 200 and < 300)
             {
                 _accepted[_acceptedCount++] = _users[index];
             }
             else if (refusal.IsDone)
             {
-                refusal = End(Stage.Rcpt, code);
+                refusal = recipient;
             }
         }
 
-        var data = await ReadReplyAsync();
-        if (data == 354)
+        var reply = await ReadReplyAsync();
+        if (reply != 354 && _acceptedCount == 0)
         {
-            if (!refusal.IsDone)
-            {
-                notes.Note(refusal);
-            }
-
-            return Outcome.Done;
+            return refusal;
         }
 
-        return refusal.IsDone ? End(Stage.Data, data) : refusal;
+        var data = Expect(Stage.Data, reply, 354);
+        if (!data.IsDone)
+        {
+            return refusal.IsDone ? data : refusal;
+        }
+
+        if (!refusal.IsDone)
+        {
+            notes.Note(refusal);
+        }
+
+        return Outcome.Done;
     }
 
     /// <summary>Buffers the header, body and final dot. The next flush sends whatever is still buffered.</summary>
@@ -198,10 +202,10 @@ internal sealed class SmtpClient : IDisposable
     /// <summary>Reads the final reply to a message. The next envelope may already have been sent.</summary>
     public async ValueTask<Outcome> ReadVerdictAsync(Sent sent)
     {
-        var code = await ReadReplyAsync();
-        if (code is < 200 or >= 300)
+        var outcome = ExpectPositive(Stage.Body, await ReadReplyAsync());
+        if (!outcome.IsDone)
         {
-            return End(Stage.Body, code);
+            return outcome;
         }
 
         _run.Ledger?.Acknowledge(sent.Number, _queueId.AsSpan(0, _queueIdLength), sent.Users.Span);
@@ -211,7 +215,11 @@ internal sealed class SmtpClient : IDisposable
     /// <summary>Captures the current message's details, which pipelining the next envelope would overwrite.</summary>
     public Sent Take() => new(_number, _size, _accepted.AsMemory(0, _acceptedCount));
 
-    public async ValueTask QuitAsync() => await AskAsync("QUIT\r\n"u8);
+    public async ValueTask QuitAsync()
+    {
+        _timer.Restart();
+        ExpectPositive(Stage.Quit, await AskAsync("QUIT\r\n"u8));
+    }
 
     /// <summary>Reads all lines of a reply and returns its code, or 0 if the connection closed.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
@@ -264,6 +272,22 @@ internal sealed class SmtpClient : IDisposable
         return AskAsync(ReadOnlyMemory<byte>.Empty);
     }
 
+    private async ValueTask<Outcome> StartTlsAsync(System.Net.Security.SslClientAuthenticationOptions tls)
+    {
+        if (await AskAsync("STARTTLS\r\n"u8) is var code and not 220)
+        {
+            return Expect(Stage.Tls, code, 220);
+        }
+
+        var outcome = _timer.End(Stage.Tls, await _connection.StartTlsAsync(tls), _connection);
+        if (!outcome.IsDone)
+        {
+            return outcome;
+        }
+
+        return Expect(Stage.Ehlo, await AskAsync("EHLO load.invalid\r\n"u8), 250);
+    }
+
     private async ValueTask<Outcome> LogInAsync()
     {
         _sender = _run.Users.Draw(_run.Random, _plan.Tenant);
@@ -271,7 +295,7 @@ internal sealed class SmtpClient : IDisposable
         var plain = Convert.ToBase64String(
             System.Text.Encoding.ASCII.GetBytes($"\0{address}\0{_run.Users.PasswordText(_sender)}"));
         var code = await AskAsync(System.Text.Encoding.ASCII.GetBytes($"AUTH PLAIN {plain}\r\n"));
-        return code == 235 ? Outcome.Done : End(Stage.Auth, code);
+        return Expect(Stage.Auth, code, 235);
     }
 
     private ReadOnlySpan<byte> Sender() => Submits ? _run.Users.Address(_sender) : "sender@load.invalid"u8;
@@ -288,7 +312,13 @@ internal sealed class SmtpClient : IDisposable
         _queueIdLength = id.Length;
     }
 
-    private Outcome End(Stage stage, int code) =>
+    private Outcome Expect(Stage stage, int code, int expected) =>
+        _timer.End(stage, code == expected ? Outcome.Done : Failure(stage, code));
+
+    private Outcome ExpectPositive(Stage stage, int code) =>
+        _timer.End(stage, code is >= 200 and < 300 ? Outcome.Done : Failure(stage, code));
+
+    private Outcome Failure(Stage stage, int code) =>
         code == 0 ? Outcome.Lost(stage, _connection) : Outcome.Refused(stage, code);
 }
 

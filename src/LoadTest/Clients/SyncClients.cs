@@ -37,7 +37,7 @@ internal sealed class SyncClients(RunContext run, ClientPlan plan, OperationMete
     private async Task VisitAsync(long intended)
     {
         run.Connections++;
-        using var client = new ImapClient(run.Loop);
+        using var client = new ImapClient(run.Loop, meter.Commands);
         var user = run.Users.Draw(run.Random, plan.Tenant);
         var outcome = await client.OpenAsync(run.Targets.Next(), run.Sources, run.DrawTls(plan));
         outcome = outcome.IsDone ? await client.LogInAsync(run.Users, user) : outcome;

@@ -30,7 +30,7 @@ internal sealed class UidlPollers(RunContext run, ClientPlan plan, OperationMete
     private async Task PollAsync(long intended)
     {
         run.Connections++;
-        using var client = new Pop3Client(run.Loop);
+        using var client = new Pop3Client(run.Loop, meter.Commands);
         var user = run.Users.Draw(run.Random, plan.Tenant);
         var outcome = await client.OpenAsync(run.Targets.Next(), run.Sources, run.DrawTls(plan));
         outcome = outcome.IsDone ? await client.LogInAsync(run.Users, user) : outcome;

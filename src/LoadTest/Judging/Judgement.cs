@@ -91,7 +91,13 @@ internal sealed record Judgement(IReadOnlyList<Criterion> Criteria)
         var passed = new Criterion("run", "the run is complete", RunExitCode.Passed, "The run is complete.");
         if (result.Fault is { } fault)
         {
-            return passed with { ExitCode = RunExitCode.Incomplete, Text = $"The run ended early: {fault}" };
+            return passed with { ExitCode = RunExitCode.Incomplete, Text = $"The run is incomplete: {fault}" };
+        }
+
+        // A part of a small scenario may have no client of its own.
+        if (result is { IsInterrupted: false, Part.Count: 1 } && result.Operations.All(group => group.Arrived == 0))
+        {
+            return passed with { ExitCode = RunExitCode.Incomplete, Text = "No client arrived. Raise the rate." };
         }
 
         return result.IsInterrupted ? passed with { IsSkipped = true, Text = "The run was interrupted." } : passed;
@@ -131,7 +137,7 @@ internal sealed record Judgement(IReadOnlyList<Criterion> Criteria)
         var failures = string.Join(' ', capacity.Failures);
         if (capacity.Step == 0 && failures.Length == 0)
         {
-            return criterion with { IsSkipped = true, Text = "The capacity is unknown, because no step was completed." };
+            return criterion with { IsSkipped = true, Text = "The capacity is unknown: no step was completed." };
         }
 
         if (capacity.Step == 0)

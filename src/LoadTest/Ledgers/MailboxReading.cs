@@ -17,7 +17,7 @@ internal sealed class MailboxReading(
     private readonly TaskCompletionSource<string?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SourcePool _sources = new(new Scenarios.SourcePlan(
         System.Net.IPAddress.Loopback, 0, System.Net.IPAddress.Loopback, head.Proxied ? 1 : 0));
-    private readonly System.Net.Security.SslClientAuthenticationOptions _tls = RunContext.TlsOptions();
+    private readonly System.Net.Security.SslClientAuthenticationOptions _tls = RunContext.TlsOptions(head.HostName);
     private readonly LoadMessage _message = new(head.Run);
     private int _next;
     private int _readers;
@@ -43,13 +43,18 @@ internal sealed class MailboxReading(
             while (_next < users.Count && !_ended.Task.IsCompleted)
             {
                 var user = _next++;
+                if (head.Part is { } part && !users.IsIn(part, user))
+                {
+                    continue;
+                }
+
                 var begun = loop.Now;
                 while (await ReadAsync(user) is { IsDone: false } outcome)
                 {
                     if (loop.Now - begun > timeout.Ticks * 100)
                     {
                         _ended.TrySetResult(
-                            $"The mailbox of {users.AddressText(user)} could not be read within {timeout.TotalSeconds} s: {outcome.Stage.ToString().ToUpperInvariant()}: {outcome.Reason}. Check that the node is running and accepts this user's password.");
+                            $"The mailbox of {users.AddressText(user)} could not be read within {timeout.TotalSeconds} s: {outcome.Stage.ToString().ToUpperInvariant()}: {outcome.Reason}. Check that the node is running and accepts this user's password. Another run that creates the same users changes their passwords.");
                         return;
                     }
 

@@ -3,13 +3,15 @@ using System.Collections.Immutable;
 namespace MailCluster.LoadTest.Measuring;
 
 /// <summary>Counts the operations (messages or sessions) of one client plan. Used only on the event loop.</summary>
-internal sealed class OperationMeter(string name)
+internal sealed class OperationMeter(string name, StepSchedule steps)
 {
     private const int ReasonsMax = 100;
 
     private readonly LatencyHistogram _second = new();
     private readonly LatencyHistogram _secondRefused = new();
     private readonly Dictionary<(Stage Stage, int Code, Loops.ConnectionEnd End), long> _reasons = [];
+    private readonly StepCounts?[] _steps = new StepCounts?[steps.Count];
+    private StepCounts? _arriving;
     private long _doneBefore;
     private long _failedBefore;
     private long _begunBefore;
@@ -18,6 +20,8 @@ internal sealed class OperationMeter(string name)
     public string Name => name;
 
     public LatencyHistogram Latency { get; } = new();
+
+    public CommandMeter Commands { get; } = new(name, steps);
 
     /// <summary>The number of scheduled operations, including those that could not start.</summary>
     public long Arrived { get; private set; }
@@ -37,12 +41,23 @@ internal sealed class OperationMeter(string name)
 
     public void Arrive() => Arrived++;
 
+    /// <summary>Counts a scheduled operation, also in its step.</summary>
+    public void Arrive(long intended)
+    {
+        Arrived++;
+        _arriving = Step(steps.StepAt(intended));
+        _arriving.Arrived++;
+    }
+
+    public StepCounts Step(int index) => _steps[index] ??= new StepCounts();
+
     /// <summary>Starts an operation. At the concurrency limit, counts it as not begun and returns false.</summary>
     public bool TryBegin(int inFlightMax)
     {
         if (InFlight >= inFlightMax)
         {
             NotBegun++;
+            _arriving!.NotBegun++;
             return false;
         }
 
@@ -73,16 +88,22 @@ internal sealed class OperationMeter(string name)
         Octets += octets;
         Latency.Record(nanoseconds);
         _second.Record(nanoseconds);
+        if (StepOf(nanoseconds) is { } step)
+        {
+            step.Octets += octets;
+            step.Latency.Record(nanoseconds);
+        }
     }
 
     /// <param name="nanoseconds">
     /// The time since the scheduled start. It measures how long a client waits to be rejected at the greeting.
     /// </param>
-    public void Fail(Outcome outcome, long nanoseconds = 0)
+    public void Fail(Outcome outcome, long nanoseconds)
     {
         InFlight--;
         FailedCount++;
         Note(outcome);
+        StepOf(nanoseconds)?.Failed += 1;
         if (outcome.IsRejected && nanoseconds > 0)
         {
             _secondRefused.Record(nanoseconds);
@@ -128,6 +149,9 @@ internal sealed class OperationMeter(string name)
         _secondRefused.Clear();
         return row;
     }
+
+    /// <summary>Returns the step in which an operation of this age was scheduled, or null without a schedule.</summary>
+    private StepCounts? StepOf(long age) => _steps[steps.StepAt(steps.Now - age)];
 }
 
 /// <param name="Reason">A reply code, -ERR, or a description of the connection failure.</param>

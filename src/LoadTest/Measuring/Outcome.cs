@@ -27,6 +27,7 @@ internal enum Stage
     Idle,
     List,
     Uidl,
+    Noop,
 }
 
 /// <summary>The result of an operation: success, or the stage at which it failed and why.</summary>

@@ -13,7 +13,13 @@ internal sealed class RunEvents(TimeProvider time, Action<string>? happened)
     /// <summary>The events with their seconds since the start. Read them only after the run.</summary>
     public IReadOnlyList<(double At, string Text)> Kept => _kept;
 
-    public void Start() => _begun = time.GetTimestamp();
+    public DateTimeOffset Started { get; private set; } = time.GetUtcNow();
+
+    public void Start()
+    {
+        _begun = time.GetTimestamp();
+        Started = time.GetUtcNow();
+    }
 
     public void Add(string text)
     {

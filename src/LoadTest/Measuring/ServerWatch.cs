@@ -24,8 +24,8 @@ internal sealed class ServerWatch : IDisposable
         _groups.AddRange(groups.Select(ProcessGroup.Find));
         if (_groups.Count == 0)
         {
-            _nodes.AddRange(targets.Where(target => target.Admin is not null)
-                .Select(target => new AdminApi(target.Admin!, null)));
+            _nodes.AddRange(targets.Select(target => target.Admin).OfType<Uri>().Distinct()
+                .Select(admin => new AdminApi(admin, null)));
         }
 
         _cpuBefore = new double[_groups.Count + _nodes.Count];

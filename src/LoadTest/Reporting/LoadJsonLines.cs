@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
+using MailCluster.LoadTest.Judging;
 using MailCluster.LoadTest.Ledgers;
 using MailCluster.LoadTest.Measuring;
 
@@ -71,27 +72,9 @@ public static class LoadJsonLines
         }
 
         json.WriteNumber("rest", Math.Round(result.Rest.TotalSeconds, 3));
-        json.WriteStartArray("clients");
-        foreach (var operation in result.Operations)
-        {
-            json.WriteStartObject();
-            json.WriteString("client", operation.Client);
-            json.WriteNumber("arrived", operation.Arrived);
-            json.WriteNumber("done", operation.Done);
-            json.WriteNumber("failed", operation.Failed);
-            json.WriteNumber("notBegun", operation.NotBegun);
-            json.WriteNumber("left", operation.LeftOver);
-            json.WriteNumber("octets", operation.Octets);
-            foreach (var (name, share) in new[] { ("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("p999", 0.999) })
-            {
-                json.WriteNumber(name, operation.Latency.Percentile(share) / 1000.0);
-            }
-
-            json.WriteNumber("max", operation.Latency.Max / 1000.0);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
+        WriteOperations(json, result.Operations);
+        WriteCommandsAndSteps(json, result);
+        WriteJudgement(json, result);
         json.WriteStartArray("reasons");
         foreach (var reason in result.Reasons)
         {
@@ -125,6 +108,87 @@ public static class LoadJsonLines
             json.WriteEndObject();
         }
     });
+
+    private static void WriteOperations(Utf8JsonWriter json, IEnumerable<OperationTotal> operations)
+    {
+        json.WriteStartArray("clients");
+        foreach (var operation in operations)
+        {
+            json.WriteStartObject();
+            json.WriteString("client", operation.Client);
+            json.WriteNumber("arrived", operation.Arrived);
+            json.WriteNumber("done", operation.Done);
+            json.WriteNumber("failed", operation.Failed);
+            json.WriteNumber("notBegun", operation.NotBegun);
+            json.WriteNumber("left", operation.LeftOver);
+            json.WriteNumber("octets", operation.Octets);
+            WritePercentiles(json, operation.Latency);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
+    private static void WritePercentiles(Utf8JsonWriter json, LatencyHistogram latency)
+    {
+        foreach (var (name, share) in new[] { ("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("p999", 0.999) })
+        {
+            json.WriteNumber(name, latency.Percentile(share) / 1000.0);
+        }
+
+        json.WriteNumber("max", latency.Max / 1000.0);
+    }
+
+    private static void WriteCommandsAndSteps(Utf8JsonWriter json, LoadResult result)
+    {
+        json.WriteStartArray("commands");
+        foreach (var command in result.Commands)
+        {
+            json.WriteStartObject();
+            json.WriteString("client", command.Client);
+            json.WriteString("command", command.Command);
+            json.WriteNumber("done", command.Latency.Count);
+            json.WriteNumber("failed", command.Failed);
+            WritePercentiles(json, command.Latency);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+        json.WriteStartArray("steps");
+        foreach (var step in result.Steps)
+        {
+            json.WriteStartObject();
+            json.WriteNumber("step", step.Number);
+            json.WriteNumber("from", Math.Round(step.From, 3));
+            json.WriteNumber("to", Math.Round(step.To, 3));
+            WriteOperations(json, step.Operations);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
+    private static void WriteJudgement(Utf8JsonWriter json, LoadResult result)
+    {
+        var judgement = Judgement.Of(result);
+        json.WriteNumber("exitCode", judgement.ExitCode);
+        if (result.Fault is { } fault)
+        {
+            json.WriteString("fault", fault);
+        }
+
+        json.WriteStartArray("failures");
+        foreach (var failure in judgement.Failures())
+        {
+            json.WriteStringValue(failure.Text);
+        }
+
+        json.WriteEndArray();
+        if (result.Capacity is { Step: > 0 } capacity)
+        {
+            json.WriteNumber("capacity", Math.Round(capacity.Rate, 3));
+        }
+    }
 
     /// <summary>Writes the buckets as [[upper bound in milliseconds, count], …].</summary>
     private static void WriteLatencies(Utf8JsonWriter json, ImmutableArray<(long UpTo, long Count)> latencies)

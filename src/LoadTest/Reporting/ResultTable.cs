@@ -37,8 +37,8 @@ internal sealed record ResultTable(string[] Columns, int Labels, string[][] Rows
             .. result.Steps.SelectMany(step => step.Operations.Select(group => (string[])
             [
                 Whole(step.Number), FormattableString.Invariant($"{step.From:0.#}-{step.To:0.#}"), group.Client,
-                Rate(step.PerSecond(group.Arrived)), Rate(step.PerSecond(group.Done)), Whole(group.Arrived - group.Done),
-                .. Percentiles(group.Latency, 0.5, 0.99, 1),
+                Rate(step.PerSecond(group.Arrived)), Rate(step.PerSecond(group.Done)),
+                Whole(group.Arrived - group.Done), .. Percentiles(group.Latency, 0.5, 0.99, 1),
             ])),
         ]);
 

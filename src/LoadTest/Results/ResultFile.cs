@@ -27,7 +27,7 @@ internal static class ResultFile
         {
             return Parse(File.ReadAllBytes(path), path);
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)
         {
             throw new LoadFaultException($"The result {path} cannot be read: {exception.Message}");
         }
@@ -53,7 +53,7 @@ internal static class ResultFile
                     + "Use the release that wrote it.");
             }
 
-            var result = document.Deserialize(ResultJson.Of<ResultDocument>())!.Result;
+            var result = document.Deserialize(ResultJson.Of<ResultDocument>())!.Measurements;
             return IsConsistent(result) ? result : throw new JsonException("Its parts do not fit together.");
         }
         catch (Exception exception) when (exception is JsonException or FormatException or KeyNotFoundException
@@ -72,6 +72,7 @@ internal static class ResultFile
             && result.Operations.Select(operation => operation.Client).SequenceEqual(names)
             && result.Operations.All(operation => operation.Done == operation.Latency.Count)
             && result.Seconds.All(second => second.Operations.Select(row => row.Client).SequenceEqual(names))
+            && result.Seconds.All(second => double.IsFinite(second.At) && second.At >= 0)
             && result.Commands.All(command => names.Contains(command.Client))
             && result.Steps.All(step => step.Operations.All(operation => names.Contains(operation.Client)));
     }

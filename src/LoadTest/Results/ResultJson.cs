@@ -10,7 +10,8 @@ namespace MailCluster.LoadTest.Results;
 
 /// <summary>The contents of a result file.</summary>
 /// <param name="Judgement">For other programs. A reader here judges the result again.</param>
-internal sealed record ResultDocument(string Format, int Version, Judgement Judgement, LoadResult Result);
+internal sealed record ResultDocument(
+    string Format, int Version, Judgement Judgement, [property: JsonPropertyName("result")] LoadResult Measurements);
 
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, UseStringEnumConverter = true)]
 [JsonSerializable(typeof(ResultDocument))]

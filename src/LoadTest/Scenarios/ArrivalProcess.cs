@@ -12,24 +12,52 @@ internal sealed class ArrivalProcess
     private int _step;
     private double _time;
     private int _left;
+    private long _generated;
 
     /// <param name="duration">The length of the run. The steps are scaled to fill it.</param>
     public ArrivalProcess(ArrivalPlan plan, TimeSpan duration, Random random)
     {
         _plan = plan;
         _random = random;
-        _ends = new double[plan.Steps.Length];
+        _ends = EndsOf(plan, duration);
+    }
+
+    /// <summary>
+    /// Every part generates all arrivals from the same seed, and the parts take them in turn. Together they therefore
+    /// play exactly the arrivals of a single generator.
+    /// </summary>
+    public RunPart Part { get; init; } = RunPart.Whole;
+
+    /// <summary>Returns the end of each step, in seconds since the start of the run.</summary>
+    public static double[] EndsOf(ArrivalPlan plan, TimeSpan duration)
+    {
+        var ends = new double[plan.Steps.Length];
         var scale = duration / plan.Steps.Aggregate(TimeSpan.Zero, (sum, step) => sum + step.For);
         var before = 0.0;
-        for (var index = 0; index < _ends.Length; index++)
+        for (var index = 0; index < ends.Length; index++)
         {
             before += plan.Steps[index].For.TotalSeconds * scale;
-            _ends[index] = before;
+            ends[index] = before;
         }
+
+        return ends;
     }
 
     /// <param name="nanoseconds">The time since the start of the run. It never decreases.</param>
     public bool TryNext(out long nanoseconds)
+    {
+        while (TryGenerate(out nanoseconds))
+        {
+            if (_generated++ % Part.Count == Part.Index)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private bool TryGenerate(out long nanoseconds)
     {
         if (_left == 0)
         {

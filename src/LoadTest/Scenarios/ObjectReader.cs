@@ -191,7 +191,8 @@ internal sealed class ObjectReader
         return otherwise ?? TimeSpan.FromSeconds(1);
     }
 
-    public IPEndPoint? Endpoint(string key)
+    /// <summary>Reads address:port. A name:port is added to the names instead, to be resolved later.</summary>
+    public IPEndPoint? Endpoint(string key, Dictionary<string, string> names)
     {
         var text = Text(key, "");
         if (text.Length == 0)
@@ -204,7 +205,13 @@ internal sealed class ObjectReader
             return endpoint;
         }
 
-        Fault(key, $"must be address:port, such as \"127.0.0.1:2525\", not \"{text}\"");
+        if (HostNames.Parse(text) is not null)
+        {
+            names[key] = text;
+            return null;
+        }
+
+        Fault(key, $"must be address:port or name:port, such as \"127.0.0.1:2525\", not \"{text}\"");
         return null;
     }
 

@@ -12,12 +12,17 @@ internal static class Preflight
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
+    public static Task CheckAsync(Scenario scenario, bool hasToken, CancellationToken cancellationToken) =>
+        CheckAsync(scenario, hasToken, 1, cancellationToken);
+
     /// <param name="hasToken">True if an admin API token is available.</param>
-    public static async Task CheckAsync(Scenario scenario, bool hasToken, CancellationToken cancellationToken)
+    /// <param name="parts">The number of generators that share the scenario's rates.</param>
+    public static async Task CheckAsync(
+        Scenario scenario, bool hasToken, int parts, CancellationToken cancellationToken)
     {
         var faults = new List<string>();
         AddMissing(scenario, hasToken, faults);
-        AddBounds(scenario, faults);
+        AddBounds(scenario, parts, faults);
         AddSources(scenario, faults);
         if (faults.Count == 0)
         {
@@ -92,12 +97,15 @@ internal static class Preflight
         }
     }
 
-    private static void AddBounds(Scenario scenario, List<string> faults)
+    private static void AddBounds(Scenario scenario, int parts, List<string> faults)
     {
+        // A search for the capacity is not expected to reach its last step.
+        double RateOf(ArrivalPlan plan) => (scenario.FindsCapacity ? plan.Steps[0].Rate : plan.RateMax) / parts;
+
         var permanent = scenario.Clients.Sum(client => (long)client.Count);
         var passing = (long)scenario.Clients
-            .Where(client => client.Count == 0)
-            .Sum(client => Math.Min(client.InFlightMax, client.Arrivals!.RateMax * 2));
+            .Where(client => client.Count == 0 && client.Arrivals is not null)
+            .Sum(client => Math.Min(client.InFlightMax, RateOf(client.Arrivals!) * 2));
         var descriptors = permanent + passing + OtherDescriptors;
         if (Descriptors() is { } max && descriptors > max)
         {

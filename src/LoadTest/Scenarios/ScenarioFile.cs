@@ -82,6 +82,7 @@ public static class ScenarioFile
             Sizes = sizes,
             Clients = [.. root.Objects("clients").Select(client => ReadClient(client, duration))],
         };
+        scenario = scenario with { Thresholds = ThresholdReader.Read(root, scenario.Clients) };
         root.End();
         if (scenario.Clients.IsEmpty)
         {
@@ -109,18 +110,20 @@ public static class ScenarioFile
 
     private static Target ReadTarget(ObjectReader target)
     {
+        var names = new Dictionary<string, string>();
         var read = new Target
         {
-            Smtp = target.Endpoint("smtp"),
-            Submission = target.Endpoint("submission"),
-            Submissions = target.Endpoint("submissions"),
-            Pop3 = target.Endpoint("pop3"),
-            Pop3s = target.Endpoint("pop3s"),
-            Imap = target.Endpoint("imap"),
-            Imaps = target.Endpoint("imaps"),
-            Jmap = target.Endpoint("jmap"),
+            Smtp = target.Endpoint("smtp", names),
+            Submission = target.Endpoint("submission", names),
+            Submissions = target.Endpoint("submissions", names),
+            Pop3 = target.Endpoint("pop3", names),
+            Pop3s = target.Endpoint("pop3s", names),
+            Imap = target.Endpoint("imap", names),
+            Imaps = target.Endpoint("imaps", names),
+            Jmap = target.Endpoint("jmap", names),
             Admin = ReadUrl(target, "admin"),
             Health = ReadUrl(target, "health"),
+            Names = names.Count == 0 ? null : names,
         };
         target.End();
         return read;

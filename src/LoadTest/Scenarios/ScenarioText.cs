@@ -1,4 +1,5 @@
 using System.Globalization;
+using MailCluster.LoadTest.Judging;
 
 namespace MailCluster.LoadTest.Scenarios;
 
@@ -11,10 +12,19 @@ public static class ScenarioText
     /// <summary>The gateway listener's default limit on concurrent connections from one address.</summary>
     private const int ConnectionLimit = 20;
 
+    private const int StepsListed = 12;
+
     public static IEnumerable<string> Explain(Scenario scenario)
     {
         yield return $"{scenario.Name}: {(scenario.About.Length > 0 ? scenario.About : "(no description)")}";
         yield return $"It runs for {DurationText.Say(scenario.Duration)}, with the seed {scenario.Seed}.";
+        if (scenario.FindsCapacity)
+        {
+            var step = DurationText.Say(scenario.Duration / CapacitySearch.Steps);
+            yield return Invariant(
+                $"The rates rise by {(CapacitySearch.Growth - 1) * 100} % every {step}. The run ends when a step fails a threshold.");
+        }
+
         foreach (var target in scenario.Targets)
         {
             yield return $"Target: {Describe(target)}.";
@@ -49,6 +59,12 @@ public static class ScenarioText
             yield return $"- {client.Name}: {Describe(client, scenario)}";
         }
 
+        foreach (var threshold in scenario.Thresholds)
+        {
+            var scope = threshold.Client is null ? " for each group of ordinary clients" : "";
+            yield return $"Threshold{scope}: {new ThresholdVerdict(threshold, 0, null).Name}.";
+        }
+
         foreach (var advice in Advice(scenario))
         {
             yield return advice;
@@ -63,7 +79,7 @@ public static class ScenarioText
     {
         var sources = Math.Max(Math.Max(scenario.Sources.Addresses, scenario.Sources.Proxied), 1);
         var inbound = scenario.Clients.Where(client => client.Kind == ClientKind.Inbound).ToArray();
-        var perMinute = inbound.Sum(client => Mean(client.Arrivals!)) * 60 / sources;
+        var perMinute = inbound.Sum(client => RateOf(client.Arrivals!, scenario)) * 60 / sources;
         if (perMinute > RateLimit * 0.9)
         {
             yield return Invariant(
@@ -79,12 +95,31 @@ public static class ScenarioText
         }
     }
 
-    private static string Describe(Target target) => string.Join(", ", new (string Name, object? Place)[]
+    private static string Describe(Target target)
     {
-        ("SMTP", target.Smtp), ("submission", target.Submission), ("submission with TLS", target.Submissions),
-        ("POP3", target.Pop3), ("POP3 with TLS", target.Pop3s),
-        ("IMAP", target.Imap), ("IMAP with TLS", target.Imaps), ("JMAP", target.Jmap), ("admin", target.Admin),
-    }.Where(service => service.Place is not null).Select(service => $"{service.Name} {service.Place}"));
+        (string Name, string Key, object? Place)[] services =
+        [
+            ("SMTP", "smtp", target.Smtp), ("submission", "submission", target.Submission),
+            ("submission with TLS", "submissions", target.Submissions), ("POP3", "pop3", target.Pop3),
+            ("POP3 with TLS", "pop3s", target.Pop3s), ("IMAP", "imap", target.Imap),
+            ("IMAP with TLS", "imaps", target.Imaps), ("JMAP", "jmap", target.Jmap), ("admin", "admin", target.Admin),
+        ];
+        var texts = new List<string>();
+        foreach (var (name, key, place) in services)
+        {
+            var host = target.Names?.GetValueOrDefault(key);
+            if (host is not null && place is not null)
+            {
+                texts.Add($"{name} {host} ({place})");
+            }
+            else if ((host ?? place) is { } only)
+            {
+                texts.Add($"{name} {only}");
+            }
+        }
+
+        return string.Join(", ", texts);
+    }
 
     private static string Describe(SizePlan sizes)
     {
@@ -127,9 +162,10 @@ public static class ScenarioText
 
     private static string Describe(ArrivalPlan plan)
     {
-        var rates = plan.Steps.Length == 1
-            ? Invariant($"{plan.Steps[0].Rate:0.###} per second")
-            : string.Join(", then ", plan.Steps.Select(step => Invariant($"{step.Rate:0.###} per second")));
+        var steps = plan.Steps.Select(step => Invariant($"{step.Rate:0.###} per second")).ToArray();
+        var rates = steps.Length <= StepsListed
+            ? string.Join(", then ", steps)
+            : $"{steps.Length} steps from {steps[0]} to {steps[^1]}";
         return plan.Kind switch
         {
             ArrivalKind.Even => $"{rates}, evenly",
@@ -137,6 +173,9 @@ public static class ScenarioText
             _ => $"{rates} at random (Poisson)",
         };
     }
+
+    private static double RateOf(ArrivalPlan plan, Scenario scenario) =>
+        scenario.FindsCapacity ? plan.Steps[0].Rate : Mean(plan);
 
     private static double Mean(ArrivalPlan plan) =>
         plan.Steps.Sum(step => step.Rate * step.For.TotalSeconds) / plan.Steps.Sum(step => step.For.TotalSeconds);

@@ -42,8 +42,13 @@ internal sealed record StartTime(DateTimeOffset? At, TimeSpan Interval)
     /// <param name="ready">The time at which this generator could start.</param>
     public DateTimeOffset After(DateTimeOffset ready)
     {
-        var intoInterval = At is null ? (ready - DateTimeOffset.UnixEpoch).Ticks % Interval.Ticks : 0;
-        return At ?? ready.AddTicks(Interval.Ticks - intoInterval);
+        if (At is { } time)
+        {
+            return time;
+        }
+
+        var intoInterval = (ready - DateTimeOffset.UnixEpoch).Ticks % Interval.Ticks;
+        return ready.AddTicks(Interval.Ticks - intoInterval);
     }
 
     private static DateTimeOffset? TimeOf(string text)
@@ -53,8 +58,9 @@ internal sealed record StartTime(DateTimeOffset? At, TimeSpan Interval)
             return DateTimeOffset.FromUnixTimeSeconds(seconds);
         }
 
+        var iso = text.Replace(' ', 'T');
         var isTime = DateTimeOffset.TryParseExact(
-            text.Replace(' ', 'T'), Formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time);
+            iso, Formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time);
         return isTime ? time : null;
     }
 }

@@ -1,0 +1,40 @@
+using MailCluster.LoadTest.Loops;
+
+namespace MailCluster.LoadTest.Measuring;
+
+/// <summary>
+/// Times the commands of one connection. Each starts when the previous one ends, so pipelined commands do not count a
+/// wait twice. It uses the time that the event loop has already read.
+/// </summary>
+/// <param name="meter">Null if nothing is measured.</param>
+internal sealed class CommandTimer(CommandMeter? meter)
+{
+    private long _since = meter?.Now ?? 0;
+    private bool _isLost;
+
+    /// <summary>Excludes the time in which the client did not wait for the server.</summary>
+    public void Restart() => _since = meter?.Now ?? 0;
+
+    /// <summary>Records the end of a command, and returns its outcome.</summary>
+    public Outcome End(Stage stage, Outcome outcome)
+    {
+        if (meter is null || _isLost)
+        {
+            return outcome;
+        }
+
+        // A lost connection fails one command, and one that the generator closed fails none.
+        _isLost = outcome.Code == 0;
+        if (outcome.End != ConnectionEnd.ClosedHere)
+        {
+            meter.Record(stage, outcome.IsDone, meter.Now - _since);
+        }
+
+        _since = meter.Now;
+        return outcome;
+    }
+
+    /// <summary>Records the end of a step without a reply code, such as a TLS handshake.</summary>
+    public Outcome End(Stage stage, bool succeeded, Connection connection) =>
+        End(stage, succeeded ? Outcome.Done : Outcome.Lost(stage, connection));
+}
