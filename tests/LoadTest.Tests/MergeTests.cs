@@ -52,7 +52,8 @@ public sealed class MergeTests
         Assert.Equal(
             [.. edge, .. Enumerable.Repeat(100L, Seconds - delay), .. edge],
             merged.Seconds.Select(second => second.Operations[0].Done));
-        Assert.StartsWith($"Part 1 started {delay} s after", Assert.Single(merged.Bottlenecks), StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"Part 1 started {delay} s after", Assert.Single(merged.Bottlenecks), StringComparison.Ordinal);
         Assert.Equal(exitCode, Judgement.Of(merged).ExitCode);
     }
 

@@ -87,7 +87,8 @@ internal sealed class LedgerContents
                 $"{path} is not a ledger file: line {line}: {exception.Message} Name the ledger that a load run wrote.");
         }
 
-        return book ?? throw new LoadFaultException($"{path} is empty: the run stopped before it wrote anything.");
+        return book ?? throw new LoadFaultException(
+            $"{path} is empty or is not a ledger. A run that stops before it starts leaves an empty one.");
     }
 
     /// <summary>Reads the file again to find the queue ids of the given acknowledged messages.</summary>

@@ -160,9 +160,13 @@ public static class HtmlReport
     private static void WriteTimeline(StringBuilder page, LoadResult result)
     {
         var clients = Timed(result);
+
+        // The last sample may cover only an instant, and would look like a collapse of the rate.
+        var endsShort = result.Seconds is [.., var previous, var last] && last.At - previous.At < 0.9;
+        var whole = endsShort ? result with { Seconds = [.. result.Seconds.SkipLast(1)] } : result;
         page.Append("<section><h2>Operations completed per second</h2>");
         new LineChart { Id = "throughput", XTitle = "seconds", YTitle = "per second", Events = result.Happenings }
-            .Draw(page, [.. clients.Select(client => Over(result, client, row => row.Done))]);
+            .Draw(page, [.. clients.Select(client => Over(whole, client, row => row.Done))]);
         page.Append("</section><section><h2>Latency over time (99th percentile of each second)</h2>");
         new LineChart
         {
