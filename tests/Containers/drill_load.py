@@ -61,8 +61,10 @@ publish_names()
 step("Run two generators")
 edit("k8s/load/job.yaml", 'cpu: "1"', "cpu: 100m")
 edit("k8s/load/scenario.json", '"5m"', '"20s"')
-# This machine's speed is not the subject.
-edit("k8s/load/scenario.json", '"p99": "2s"', '"p99": "60s"')
+# This machine's speed is not the subject. Its nodes are cold, and share the cores with everything else.
+edit("k8s/load/scenario.json", '"rate": 2 ', '"rate": 1 ')
+edit("k8s/load/scenario.json", '"rate": 8 ', '"rate": 2 ')
+edit("k8s/load/scenario.json", '"errors": 0.01, "p99": "2s"', '"errors": 0.5, "p99": "60s"')
 sh(manual("Start the generators", page=PAGE))
 print(sh(COLLECT))
 parts = [result(f"results/part-{index}.json") for index in (0, 1)]

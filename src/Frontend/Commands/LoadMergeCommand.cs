@@ -88,7 +88,7 @@ internal sealed class LoadMergeCommand
     private async Task<MergedCheck> CheckAsync(
         ParseResult arguments, PartSet set, Dictionary<int, string> ledgers, CancellationToken cancellationToken)
     {
-        if (arguments.GetValue(_noCheck) || !set.Parts[0].Result.Scenario.Checks)
+        if (arguments.GetValue(_noCheck) || !set.Parts[0].Contents.Scenario.Checks)
         {
             return MergedCheck.Recorded(set);
         }

@@ -17,7 +17,7 @@ internal sealed record MergedCheck(LedgerVerdict? Verdict, string? Fault)
         Array.Fill(checks, new MergedCheck(null, null));
         foreach (var part in set.Parts)
         {
-            checks[part.Index] = new MergedCheck(part.Result.Verdict, part.Result.CheckFault);
+            checks[part.Index] = new MergedCheck(part.Contents.Verdict, part.Contents.CheckFault);
         }
 
         return Add(checks);
@@ -38,7 +38,7 @@ internal sealed record MergedCheck(LedgerVerdict? Verdict, string? Fault)
         };
         await Parallel.ForAsync(0, set.Count, options, async (index, stop) =>
         {
-            var result = set.Parts.FirstOrDefault(part => part.Index == index)?.Result;
+            var result = set.Parts.FirstOrDefault(part => part.Index == index)?.Contents;
             var now = await CheckAsync(ledgers.GetValueOrDefault(index), result, check, stop);
 
             // Mail that arrived after the generator had given up on it must not turn a failed run into a passed one.

@@ -21,7 +21,7 @@ internal static class PartLedgers
 
         foreach (var part in set.Parts.Where(part => !ledgers.ContainsKey(part.Index)))
         {
-            var original = part.Result.LedgerPath;
+            var original = part.Contents.LedgerPath;
             var beside = Path.Combine(Path.GetDirectoryName(part.Path) ?? "", Path.GetFileName(original));
             string[] candidates = [beside, original];
             if (candidates.FirstOrDefault(path => IsLedgerOf(part, path)) is { } found)
@@ -34,17 +34,17 @@ internal static class PartLedgers
     }
 
     private static bool IsLedgerOf(PartFile part, string path) =>
-        File.Exists(path) && LedgerContents.ReadHead(path).Run == part.Result.Run;
+        File.Exists(path) && LedgerContents.ReadHead(path).Run == part.Contents.Run;
 
     private static int PartOf(PartSet set, string path)
     {
         var head = LedgerContents.ReadHead(path);
-        if (set.Parts.FirstOrDefault(part => part.Result.Run == head.Run) is { } owner)
+        if (set.Parts.FirstOrDefault(part => part.Contents.Run == head.Run) is { } owner)
         {
             return owner.Index;
         }
 
-        var isSameScenario = head.Scenario == set.Parts[0].Result.Scenario.Name;
+        var isSameScenario = head.Scenario == set.Parts[0].Contents.Scenario.Name;
         if (isSameScenario && head.Part is { } part && part.Count == set.Count && set.Missing.Contains(part.Index))
         {
             return part.Index;

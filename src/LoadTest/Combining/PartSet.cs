@@ -4,9 +4,9 @@ namespace MailCluster.LoadTest.Combining;
 
 /// <summary>The result of one generator.</summary>
 /// <param name="Path">The file that it was read from.</param>
-internal sealed record PartFile(string Path, LoadResult Result)
+internal sealed record PartFile(string Path, LoadResult Contents)
 {
-    public int Index => Result.Part.Index;
+    public int Index => Contents.Part.Index;
 }
 
 /// <summary>Results that are different parts of one run. Some parts may be missing.</summary>
@@ -15,7 +15,7 @@ internal sealed class PartSet
     private PartSet(PartFile[] parts)
     {
         Parts = parts;
-        Started = parts.Min(part => part.Result.Started);
+        Started = parts.Min(part => part.Contents.Started);
     }
 
     /// <summary>The parts in the order of their numbers.</summary>
@@ -25,7 +25,7 @@ internal sealed class PartSet
     public DateTimeOffset Started { get; }
 
     /// <summary>The number of parts that the run had.</summary>
-    public int Count => Parts[0].Result.Part.Count;
+    public int Count => Parts[0].Contents.Part.Count;
 
     public IEnumerable<int> Missing => Enumerable.Range(0, Count).Except(Parts.Select(part => part.Index));
 
@@ -35,7 +35,7 @@ internal sealed class PartSet
     /// <exception cref="LoadFaultException">The results do not belong together.</exception>
     public static PartSet Of(IReadOnlyList<PartFile> files)
     {
-        var earliest = files.MinBy(file => file.Result.Started)!;
+        var earliest = files.MinBy(file => file.Contents.Started)!;
         var seen = new Dictionary<int, PartFile>();
         foreach (var file in files)
         {
@@ -51,11 +51,11 @@ internal sealed class PartSet
     }
 
     /// <summary>Returns the seconds by which a part started after the earliest one.</summary>
-    public double DelayOf(PartFile part) => (part.Result.Started - Started).TotalSeconds;
+    public double DelayOf(PartFile part) => (part.Contents.Started - Started).TotalSeconds;
 
     private static void CheckFit(PartFile earliest, PartFile file, int fileCount)
     {
-        var result = file.Result;
+        var result = file.Contents;
         if (result.Part.Count == 1 && fileCount > 1)
         {
             throw new LoadFaultException(
@@ -63,14 +63,14 @@ internal sealed class PartSet
         }
 
         var both = $"{earliest.Path} and {file.Path}";
-        if (result.Part.Count != earliest.Result.Part.Count)
+        if (result.Part.Count != earliest.Contents.Part.Count)
         {
             throw new LoadFaultException(
-                $"{both} belong to different runs: one of {earliest.Result.Part.Count} parts, and one of "
+                $"{both} belong to different runs: one of {earliest.Contents.Part.Count} parts, and one of "
                 + $"{result.Part.Count}.");
         }
 
-        var differences = ScenarioDifference.Between(earliest.Result.Scenario, result.Scenario);
+        var differences = ScenarioDifference.Between(earliest.Contents.Scenario, result.Scenario);
         if (differences.Count > 0)
         {
             throw new LoadFaultException(
@@ -78,10 +78,10 @@ internal sealed class PartSet
                 + "file and options.");
         }
 
-        if (result.Started - earliest.Result.Started >= result.Scenario.Duration)
+        if (result.Started - earliest.Contents.Started >= result.Scenario.Duration)
         {
             throw new LoadFaultException(FormattableString.Invariant(
-                $"{both} did not run together: they started at {earliest.Result.Started:u} and {result.Started:u}.")
+                $"{both} did not run together: they started at {earliest.Contents.Started:u} and {result.Started:u}.")
                 + " Give all generators the same --start-at.");
         }
     }

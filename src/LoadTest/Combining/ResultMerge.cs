@@ -16,7 +16,7 @@ internal static class ResultMerge
     /// <param name="check">The delivery check of all parts.</param>
     public static LoadResult Of(PartSet set, MergedCheck check)
     {
-        var results = set.Parts.Select(part => part.Result).ToArray();
+        var results = set.Parts.Select(part => part.Contents).ToArray();
         if (set.Count == 1)
         {
             return results[0] with { Verdict = check.Verdict, CheckFault = check.Fault };
@@ -58,17 +58,17 @@ internal static class ResultMerge
 
         foreach (var part in set.Parts)
         {
-            if (part.Result.Fault is { } fault)
+            if (part.Contents.Fault is { } fault)
             {
                 yield return $"Part {part.Index}: {fault}";
             }
-            else if (part.Result.IsInterrupted)
+            else if (part.Contents.IsInterrupted)
             {
                 yield return $"Part {part.Index} was interrupted.";
             }
 
             var delay = set.DelayOf(part);
-            if (delay > Math.Max(DelayIgnored, part.Result.Scenario.Duration.TotalSeconds * DelayShareMax))
+            if (delay > Math.Max(DelayIgnored, part.Contents.Scenario.Duration.TotalSeconds * DelayShareMax))
             {
                 yield return Invariant($"Part {part.Index} started {delay:0.#} s late.");
             }
@@ -81,10 +81,10 @@ internal static class ResultMerge
             + "so the load was lower at both ends of the run. Give all generators the same, later --start-at.");
 
     private static IEnumerable<string> Labelled(PartSet set, Func<LoadResult, IEnumerable<string>> texts) =>
-        set.Parts.SelectMany(part => texts(part.Result).Select(text => $"Part {part.Index}: {text}"));
+        set.Parts.SelectMany(part => texts(part.Contents).Select(text => $"Part {part.Index}: {text}"));
 
     private static IEnumerable<(double At, string Text)> Events(PartSet set, PartFile part) =>
-        part.Result.Happenings.Select(one => (one.At + set.DelayOf(part), $"part {part.Index}: {one.Text}"));
+        part.Contents.Happenings.Select(one => (one.At + set.DelayOf(part), $"part {part.Index}: {one.Text}"));
 
     private static OperationTotal[] Add(IEnumerable<OperationTotal> operations) =>
     [

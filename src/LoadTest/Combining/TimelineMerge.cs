@@ -7,7 +7,7 @@ internal static class TimelineMerge
 {
     public static List<RunSecond> Of(PartSet set)
     {
-        var samples = set.Parts.SelectMany(part => Numbered(part.Result.Seconds, Math.Round(set.DelayOf(part))));
+        var samples = set.Parts.SelectMany(part => Numbered(part.Contents.Seconds, Math.Round(set.DelayOf(part))));
         var seconds = new List<RunSecond>();
         var at = 0.0;
         foreach (var same in samples.GroupBy(one => one.Number, one => one.Sample).OrderBy(same => same.Key))

@@ -43,7 +43,10 @@ public sealed class ControlPlaneTests(ControlPlane plane) : IClassFixture<Contro
     {
         await plane.KubectlAsync("apply --filename k8s/base/namespace.yaml");
 
-        await plane.KubectlAsync("apply --kustomize k8s/load --dry-run=server --validate=strict --warnings-as-errors");
+        var applied = await plane.KubectlAsync(
+            "apply --kustomize k8s/load --dry-run=server --validate=strict --warnings-as-errors");
+
+        Assert.Contains("job.batch/mailcluster-load created", applied, StringComparison.Ordinal);
     }
 
     [Fact]
