@@ -40,6 +40,28 @@ public sealed class RunResultTests : IDisposable
         Assert.InRange(commands, 1, result.Operations[1].Latency.Sum);
     }
 
+    [Theory]
+    [InlineData("false")]
+    [InlineData("true")]
+    public async Task Envelope_commands_are_timed_together_or_in_lockstep(string lockstep)
+    {
+        var result = await ScriptedRun.PlayAsync(_run.Options($$"""
+            { "kind": "inbound", "lockstep": {{lockstep}}, "arrivals": { "process": "even", "rate": 26 } }
+            """));
+
+        long TimeOf(string name) => result.Commands.Single(command => command.Command == name).Latency.Sum;
+        Assert.Equal((10, 10), (result.Operations[0].Done, _run.Smtp.CountOf("RCPT")));
+        if (result.Scenario.Clients[0].Lockstep)
+        {
+            var parts = result.Commands.Where(command => command.Command != "QUIT");
+            Assert.InRange(parts.Sum(command => command.Latency.Sum), 1, result.Operations[0].Latency.Sum);
+        }
+        else
+        {
+            Assert.InRange(TimeOf("RCPT"), TimeOf("MAIL"), TimeOf("DATA"));
+        }
+    }
+
     [Fact]
     public async Task Refusal_of_every_message_fails_the_run_and_only_the_refused_command()
     {

@@ -96,7 +96,7 @@ internal sealed class SmtpClient : IDisposable
         return outcome;
     }
 
-    /// <summary>Buffers MAIL, RCPT and DATA for the next message. The next flush sends them.</summary>
+    /// <summary>Buffers MAIL, RCPT and DATA for the next message, or only MAIL in lockstep.</summary>
     public void WriteEnvelope()
     {
         _number = _run.NextNumber();
@@ -126,12 +126,15 @@ internal sealed class SmtpClient : IDisposable
             }
 
             _users[index] = user;
-            _connection.Write("RCPT TO:<"u8);
-            _connection.Write(_run.Users.Address(user));
-            _connection.Write(">\r\n"u8);
         }
 
-        _connection.Write("DATA\r\n"u8);
+        if (!_plan.Lockstep)
+        {
+            for (var index = 0; index <= _recipients; index++)
+            {
+                WriteAfterMail(index);
+            }
+        }
     }
 
     /// <summary>Reads the replies to the commands from <see cref="WriteEnvelope"/>.</summary>
@@ -146,7 +149,7 @@ internal sealed class SmtpClient : IDisposable
         _acceptedCount = 0;
         for (var index = 0; index < _recipients; index++)
         {
-            var code = await ReadReplyAsync();
+            var code = await ReplyAfterMailAsync(index);
             var recipient = mail.IsDone ? ExpectPositive(Stage.Rcpt, code) : mail;
             if (code is >= 200 and < 300)
             {
@@ -158,7 +161,7 @@ internal sealed class SmtpClient : IDisposable
             }
         }
 
-        var reply = await ReadReplyAsync();
+        var reply = await ReplyAfterMailAsync(_recipients);
         if (reply != 354 && _acceptedCount == 0)
         {
             return refusal;
@@ -269,6 +272,33 @@ internal sealed class SmtpClient : IDisposable
     private ValueTask<int> AskAsync(ReadOnlySpan<byte> command)
     {
         _connection.Write(command);
+        return AskAsync(ReadOnlyMemory<byte>.Empty);
+    }
+
+    /// <summary>Buffers the RCPT with this index, or DATA if the index is the number of recipients.</summary>
+    private void WriteAfterMail(int index)
+    {
+        if (index == _recipients)
+        {
+            _connection.Write("DATA\r\n"u8);
+            return;
+        }
+
+        _connection.Write("RCPT TO:<"u8);
+        _connection.Write(_run.Users.Address(_users[index]));
+        _connection.Write(">\r\n"u8);
+    }
+
+    /// <summary>Reads the reply to a RCPT or to DATA. In lockstep, it sends that command first.</summary>
+    private ValueTask<int> ReplyAfterMailAsync(int index)
+    {
+        if (!_plan.Lockstep)
+        {
+            return ReadReplyAsync();
+        }
+
+        WriteAfterMail(index);
+        _timer.Restart();
         return AskAsync(ReadOnlyMemory<byte>.Empty);
     }
 

@@ -3,8 +3,8 @@ using MailCluster.LoadTest.Loops;
 namespace MailCluster.LoadTest.Measuring;
 
 /// <summary>
-/// Times the commands of one connection. Each starts when the previous one ends, so pipelined commands do not count a
-/// wait twice. It uses the time that the event loop has already read.
+/// Times the commands of one connection. Each starts when the previous one ends, except that pipelined MAIL, RCPT and
+/// DATA start together. It uses the time that the event loop has already read.
 /// </summary>
 /// <param name="meter">Null if nothing is measured.</param>
 internal sealed class CommandTimer(CommandMeter? meter)
@@ -30,7 +30,12 @@ internal sealed class CommandTimer(CommandMeter? meter)
             meter.Record(stage, outcome.IsDone, meter.Now - _since);
         }
 
-        _since = meter.Now;
+        // A server may send the replies to an envelope together, so its later commands would seem to take no time.
+        if (stage is not (Stage.Mail or Stage.Rcpt))
+        {
+            _since = meter.Now;
+        }
+
         return outcome;
     }
 

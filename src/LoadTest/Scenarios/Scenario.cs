@@ -186,4 +186,8 @@ public sealed record ClientPlan
 
     /// <summary>True if the next message's envelope is sent before the reply to the previous body is read.</summary>
     public bool Pipelines { get; init; } = true;
+
+    /// <summary>True if MAIL, each RCPT and DATA wait for the previous reply, so that each has its own time.</summary>
+    [JsonInclude]
+    internal bool Lockstep { get; init; }
 }

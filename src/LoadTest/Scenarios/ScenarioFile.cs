@@ -286,12 +286,14 @@ public static class ScenarioFile
     private static ClientPlan ReadSender(ObjectReader client, ClientPlan plan)
     {
         var use = client.Choice("connections", ConnectionUse.Each);
+        var lockstep = client.Flag("lockstep", false);
         return plan with
         {
             Connections = use,
             Count = use == ConnectionUse.Kept ? client.Whole("count", 10, 1, CountMax) : 0,
             RecipientsMax = client.Whole("recipientsMax", 1, 1, 1000),
-            Pipelines = client.Flag("pipelines", true),
+            Pipelines = client.Flag("pipelines", true) && !lockstep,
+            Lockstep = lockstep,
             Sizes = client.Object("sizes") is { } sizes ? ReadSizes(sizes) : null,
         };
     }
