@@ -61,9 +61,10 @@ internal sealed class LoadDrive : WheelTimer
 
     public IEnumerable<CommandTotal> Commands => _clients.SelectMany(entry => entry.Meter.Commands.Totals());
 
-    /// <summary>The steps that have begun, or none if the run has only one.</summary>
+    /// <summary>The steps that have begun, or none if the run has only one. A search ends with the failed step.</summary>
     public IEnumerable<StepTotal> Steps => Enumerable.Range(0, _steps.Count > 1 ? _steps.Count : 0)
         .Where(step => _steps.StartOf(step) < ArrivalsEnd)
+        .Where(step => _search is not { HasFailed: true } || step <= _search.NextStep)
         .Select(StepTotal);
 
     public Capacity? Capacity => _search?.Capacity;

@@ -115,6 +115,29 @@ public sealed class RunResultTests : IDisposable
         Assert.Equal(step == 0 ? 0 : 30, result.Capacity.Rate, 3);
         Assert.Contains(result.Capacity.Failures, text => text.Contains("errors <= 1 %", StringComparison.Ordinal));
         Assert.Equal(exitCode, Judgement.Of(result).Criteria.Single(one => one.Kind == "capacity").ExitCode);
+        Assert.Equal(step + 1, result.Steps.Count);
+    }
+
+    [Fact]
+    public void A_search_for_the_capacity_raises_only_the_rates_of_ordinary_clients()
+    {
+        var options = _run.Options(
+            """{ "kind": "inbound", "arrivals": { "rate": 4 } }, { "kind": "hostile", "arrivals": { "rate": 4 } }""");
+
+        var ramp = CapacitySearch.Ramp(options.Scenario, TimeSpan.FromSeconds(1));
+
+        Assert.Equal([5, 4], ramp.Clients.Select(client => client.Arrivals!.Steps[1].Rate));
+    }
+
+    [Fact]
+    public async Task No_command_counts_after_the_server_has_announced_that_it_closes()
+    {
+        _run.Override = line => line.Split(' ')[0] is "EHLO" or "QUIT" ? "421 closing" : null;
+
+        var result = await ScriptedRun.PlayAsync(
+            _run.Options("""{ "kind": "inbound", "arrivals": { "process": "even", "rate": 10 } }"""));
+
+        Assert.Equal("EHLO", Assert.Single(result.Commands, command => command.Failed > 0).Command);
     }
 
     [Fact]

@@ -64,7 +64,7 @@ internal sealed class CapacitySearch(Scenario scenario)
             FindsCapacity = true,
             Duration = step * Steps,
             Thresholds = thresholds,
-            Clients = [.. scenario.Clients.Select(client => client with { Arrivals = Ramp(client.Arrivals, step) })],
+            Clients = [.. scenario.Clients.Select(client => client with { Arrivals = Ramp(client, step) })],
         };
     }
 
@@ -87,15 +87,17 @@ internal sealed class CapacitySearch(Scenario scenario)
         return FormattableString.Invariant($"step {step.Number} passed with {rate:N1} operations per second");
     }
 
-    private static ArrivalPlan? Ramp(ArrivalPlan? plan, TimeSpan step)
+    /// <summary>Hostile and slow clients keep their first rate, because the capacity does not count them.</summary>
+    private static ArrivalPlan? Ramp(ClientPlan client, TimeSpan step)
     {
-        if (plan is null)
+        if (client.Arrivals is not { } plan)
         {
             return null;
         }
 
         var first = plan.Steps.First(given => given.Rate > 0).Rate;
-        var rates = Enumerable.Range(0, Steps).Select(index => first * Math.Pow(Growth, index));
+        var growth = client.Kind.IsOrdinary() ? Growth : 1;
+        var rates = Enumerable.Range(0, Steps).Select(index => first * Math.Pow(growth, index));
         return plan with { Steps = [.. rates.Select(rate => new ArrivalStep(step, rate))] };
     }
 }

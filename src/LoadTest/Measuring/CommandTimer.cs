@@ -23,8 +23,9 @@ internal sealed class CommandTimer(CommandMeter? meter)
             return outcome;
         }
 
-        // A lost connection fails one command, and one that the generator closed fails none.
-        _isLost = outcome.Code == 0;
+        // A lost connection fails one command, and one that the generator closed fails none. After 421, the
+        // server closes the connection (RFC 5321 §3.8).
+        _isLost = outcome.Code is 0 or 421;
         if (outcome.End != ConnectionEnd.ClosedHere)
         {
             meter.Record(stage, outcome.IsDone, meter.Now - _since);
