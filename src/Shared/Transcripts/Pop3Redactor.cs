@@ -1,3 +1,4 @@
+using System.Buffers;
 using MailCluster.Shared.Pop3;
 
 namespace MailCluster.Shared.Transcripts;
@@ -8,11 +9,13 @@ namespace MailCluster.Shared.Transcripts;
 /// </summary>
 internal sealed class Pop3Redactor : LineRedactor
 {
+    private static readonly SearchValues<byte> Numbers = SearchValues.Create("0123456789 "u8);
+
     public override string Command(ReadOnlySpan<byte> line)
     {
         var arguments = line;
         var verb = Pop3CommandTable.Find(TranscriptText.TakeWord(ref arguments))?.Verb;
-        var isNumeric = !arguments.ContainsAnyExcept("0123456789 "u8);
+        var isNumeric = !arguments.ContainsAnyExcept(Numbers);
         return verb switch
         {
             null => UnknownCommand,

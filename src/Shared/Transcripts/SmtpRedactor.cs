@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using MailCluster.Shared.Smtp;
 
@@ -6,6 +7,8 @@ namespace MailCluster.Shared.Transcripts;
 /// <summary>Shows the verbs of SMTP, the client's name, the envelope and the replies.</summary>
 internal sealed class SmtpRedactor : LineRedactor
 {
+    private static readonly SearchValues<byte> ChunkArguments = SearchValues.Create("0123456789 LASTlast"u8);
+
     /// <summary>
     /// True from an unknown command until a dot or RSET. A client that ignores the refusal of DATA sends its header,
     /// and then lines such as "Mail from: my lawyer".
@@ -36,7 +39,7 @@ internal sealed class SmtpRedactor : LineRedactor
         "EHLO" or "HELO" => !arguments.Contains((byte)' '),
         "MAIL" => StartsWith(arguments, "FROM:"u8),
         "RCPT" => StartsWith(arguments, "TO:"u8),
-        "BDAT" => !arguments.ContainsAnyExcept("0123456789 LASTlast"u8),
+        "BDAT" => !arguments.ContainsAnyExcept(ChunkArguments),
         _ => false,
     };
 
