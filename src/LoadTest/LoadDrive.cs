@@ -61,7 +61,7 @@ internal sealed class LoadDrive : WheelTimer
 
     public IEnumerable<CommandTotal> Commands => _clients.SelectMany(entry => entry.Meter.Commands.Totals());
 
-    /// <summary>The steps that have begun, or none if the run has only one. A search ends with the failed step.</summary>
+    /// <summary>The steps that have begun, or none if there is only one. A search ends with the failed step.</summary>
     public IEnumerable<StepTotal> Steps => Enumerable.Range(0, _steps.Count > 1 ? _steps.Count : 0)
         .Where(step => _steps.StartOf(step) < ArrivalsEnd)
         .Where(step => _search is not { HasFailed: true } || step <= _search.NextStep)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using MailCluster.Frontend.Tests.Lifecycle;
 using MailCluster.Frontend.Tests.Management;
 using MailCluster.Frontend.Tests.RoundTrips;
 using Xunit;
@@ -39,7 +40,7 @@ public abstract class InsightNode(bool isCluster) : ManagedNode(isCluster)
     /// <summary>Waits until the node has timed exactly this many commands of one kind.</summary>
     public async Task AssertTimedAsync(int count, string protocol, string command, string result)
     {
-        await UntilAsync(async () => (await TimedAsync(protocol, command, result)).Count >= count, command);
+        await LifecycleNode.UntilAsync(async () => (await TimedAsync(protocol, command, result)).Count >= count);
         Assert.Equal(count, (await TimedAsync(protocol, command, result)).Count);
     }
 
@@ -47,25 +48,14 @@ public abstract class InsightNode(bool isCluster) : ManagedNode(isCluster)
     public async Task<JsonElement> LoggedAsync(int id, string text)
     {
         string? found = null;
-        await UntilAsync(
-            () =>
-            {
-                var lines = Encoding.UTF8.GetString(Running.Log!.ToArray()).Split('\n')[..^1];
-                found = Array.FindLast(lines, line => line.Contains($"\"event\":{id},", StringComparison.Ordinal)
-                    && line.Contains(text, StringComparison.Ordinal));
-                return Task.FromResult(found is not null);
-            },
-            text);
-        return JsonElement.Parse(found!);
-    }
-
-    internal static async Task UntilAsync(Func<Task<bool>> isDone, string what)
-    {
-        for (var attempt = 0; !await isDone(); attempt++)
+        await LifecycleNode.UntilAsync(() =>
         {
-            Assert.True(attempt < 3000, $"Waited in vain for: {what}");
-            await Task.Delay(TimeSpan.FromMilliseconds(20), TimeProvider.System, Cancelled);
-        }
+            var lines = Encoding.UTF8.GetString(Running.Log!.ToArray()).Split('\n')[..^1];
+            found = Array.FindLast(lines, line => line.Contains($"\"event\":{id},", StringComparison.Ordinal)
+                && line.Contains(text, StringComparison.Ordinal));
+            return Task.FromResult(found is not null);
+        });
+        return JsonElement.Parse(found!);
     }
 
     internal async Task<LineClient> ImapAsync(string user, RunningNode? node = null)

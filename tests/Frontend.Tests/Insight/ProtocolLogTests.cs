@@ -1,6 +1,7 @@
 using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Nodes;
 using MailCluster.Frontend.Tests.Cli;
+using MailCluster.Frontend.Tests.Lifecycle;
 using MailCluster.Frontend.Tests.Management;
 using MailCluster.Frontend.Tests.RoundTrips;
 using MailCluster.Testing;
@@ -74,9 +75,8 @@ public sealed class ProtocolLogTests(SqliteInsightNode node) : IClassFixture<Sql
             await smtp.AskAsync("HELO printer.example\r\nQUIT", "221");
         }
 
-        await InsightNode.UntilAsync(
-            async () => (await node.OkAsync($"protocol-log show {id}")).Contains("Quit", StringComparison.Ordinal),
-            "the end of the session");
+        await LifecycleNode.UntilAsync(
+            async () => (await node.OkAsync($"protocol-log show {id}")).Contains("Quit", StringComparison.Ordinal));
         Assert.Contains($"{id}\t127.0.0.1\trunning", await node.OkAsync("protocol-log list"), StringComparison.Ordinal);
         await node.OkAsync($"protocol-log stop {id}");
         await node.OkAsync($"protocol-log stop {other}");
