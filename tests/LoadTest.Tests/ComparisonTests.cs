@@ -38,7 +38,7 @@ public sealed class ComparisonTests
     }
 
     [Fact]
-    public void What_only_one_run_has_is_shown_and_differences_in_the_setup_are_named()
+    public void A_comparison_keeps_figures_of_only_one_run_and_warns_of_different_scenarios()
     {
         var other = Part(1) with
         {

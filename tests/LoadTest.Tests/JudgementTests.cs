@@ -102,7 +102,7 @@ public sealed class JudgementTests
         Assert.Equal([6, 2, 1, 1], counts.Select(name => (int)suite.Attribute(name)!));
     }
 
-    /// <summary>Of 100 senders, the successful ones take 1 ms, 2 ms and so on. All hostile clients fail.</summary>
+    /// <summary>There are 100 senders. Successful ones take 1 ms, 2 ms and so on. All hostile clients fail.</summary>
     private static LoadResult Result(string thresholds, int done) => new()
     {
         Scenario = ScenarioFile.Parse($$"""

@@ -203,8 +203,8 @@ internal sealed class ProtocolLogOperations(
     private ProtocolLogView View(ProtocolLogOrder order)
     {
         var isUser = order.Account is not null;
-        return new(
-            order.Id, isUser ? order.Subject : null, isUser ? null : order.Subject, order.Started, order.Ends,
-            IsRunning(order));
+        var user = isUser ? order.Subject : null;
+        var client = isUser ? null : order.Subject;
+        return new(order.Id, user, client, order.Started, order.Ends, IsRunning(order));
     }
 }

@@ -86,7 +86,9 @@ internal sealed record MergedCheck(LedgerVerdict? Verdict, string? Fault)
             .Select(one => $"Part {one.Index}: {one.Item.Fault}").ToArray();
         var verdicts = checks.Select(one => one.Verdict).OfType<LedgerVerdict>().ToArray();
         var isDecided = verdicts.Length == checks.Length || verdicts.Any(verdict => !verdict.IsGreen);
-        return new MergedCheck(isDecided ? Add(verdicts) : null, faults.Length == 0 ? null : string.Join(' ', faults));
+        var sum = isDecided ? Add(verdicts) : null;
+        var fault = faults.Length == 0 ? null : string.Join(' ', faults);
+        return new MergedCheck(sum, fault);
     }
 
     private static LedgerVerdict Add(LedgerVerdict[] verdicts) => new()
