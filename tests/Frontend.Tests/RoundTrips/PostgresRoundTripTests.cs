@@ -3,6 +3,7 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge;
+using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
@@ -264,8 +265,7 @@ public sealed class PostgresRoundTripTests(CountedNode node) : IClassFixture<Cou
     public async Task A_preloaded_mailbox_equals_a_loaded_one_and_is_dropped_after_a_write()
     {
         var user = await FillAsync(2);
-        using var client = await node.ImapAsync(user);
-        await client.ImapAsync($"APPEND Sent (one two) {{{Header.Length}+}}\r\n{Header}");
+        await WriteAsync($"APPEND Sent (one two) {{{Header.Length}+}}\r\n{Header}");
         var preloaded = node.Service<MailboxRegion>().Dependencies.Preloaded;
 
         var mailbox = await LookUpAsync();
@@ -275,8 +275,21 @@ public sealed class PostgresRoundTripTests(CountedNode node) : IClassFixture<Cou
         Assert.Equal(loaded, image with { Folders = loaded.Folders, Keywords = loaded.Keywords });
 
         await LookUpAsync();
-        await client.ImapAsync("CREATE Later");
+        await WriteAsync("CREATE Later");
         Assert.Null(preloaded.Take(mailbox));
+
+        // After the cache is cleared, an open session checks its login. That would fill the cache again, and the
+        // lookup below would then read nothing.
+        async Task WriteAsync(string command)
+        {
+            using (var client = await node.ImapAsync(user))
+            {
+                await client.ImapAsync(command);
+            }
+
+            var clock = node.Service<IdleClock>();
+            await CountedNode.UntilAsync(() => new(clock.Connections().All(open => open.Login?.User.Address != user)));
+        }
 
         async Task<MailboxId> LookUpAsync()
         {
