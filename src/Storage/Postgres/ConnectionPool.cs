@@ -29,16 +29,11 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
     private bool _isPausing;
     private bool _isDisposed;
     private long _lastLent;
-
-    /// <summary>The time since which callers have been waiting without a break, or of the last growth.</summary>
-    private long _shortSince;
     private bool _isGrowthPlanned;
+    private bool _mayGrow;
 
-    /// <summary>
-    /// Beyond its reserve, the pool opens a connection each time that callers have been waiting for this long. A short
-    /// burst is served sooner by the open ones, and every connection takes several MiB in the server.
-    /// </summary>
-    public TimeSpan GrowthDelay { get; init; }
+    /// <summary>Decides when the pool grows beyond its reserve. If null, it grows for each waiting caller.</summary>
+    public PoolGrowth? Growth { get; init; }
 
     /// <summary>True if an idle connection is due to be replaced by <see cref="RenewAsync"/>.</summary>
     public bool HasOldConnection
@@ -125,6 +120,7 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
             if (_open > 1)
             {
                 _open--;
+                Growth?.EndLoan(loan);
                 return loan.Connection;
             }
         }
@@ -167,7 +163,11 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
                 return new(TakeIdle(at));
             }
 
-            _shortSince = _waiting.Count == 0 ? s_time.GetTimestamp() : _shortSince;
+            if (_waiting.Count == 0)
+            {
+                Growth?.BeginShortage();
+            }
+
             request = _waiting.AddLast(
                 new TaskCompletionSource<Loan>(TaskCreationOptions.RunContinuationsAsynchronously));
             Dispatch();
@@ -231,25 +231,40 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
 
     private bool TryGrow()
     {
-        if (_open + _opening < reserve || s_time.GetElapsedTime(_shortSince) >= GrowthDelay)
+        if (Growth is null || _open + _opening < reserve || _mayGrow)
         {
-            _shortSince = s_time.GetTimestamp();
+            _mayGrow = false;
+            Growth?.BeginShortage();
             return true;
         }
 
         if (!_isGrowthPlanned)
         {
             _isGrowthPlanned = true;
-            _ = DispatchLaterAsync();
+            _ = ConsiderGrowthAsync(Growth);
         }
 
         return false;
     }
 
-    private async Task DispatchLaterAsync()
+    private async Task ConsiderGrowthAsync(PoolGrowth growth)
     {
-        await Task.Delay(GrowthDelay, s_time).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        Change(() => _isGrowthPlanned = false);
+        await Task.Delay(growth.Delay, s_time).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        bool hasLasted;
+        lock (_gate)
+        {
+            hasLasted = _waiting.Count > 0 && growth.HasLasted;
+        }
+
+        // Most waits are over by now, and need no look at the CPU.
+        var mayLackCpu = !hasLasted || growth.Cpu.IsPossible();
+        lock (_gate)
+        {
+            _isGrowthPlanned = false;
+            _mayGrow = growth.IsDue(mayLackCpu, _open + _opening - reserve);
+            Dispatch();
+            _mayGrow = false;
+        }
     }
 
     private Loan TakeIdle(int at)
@@ -257,6 +272,7 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
         var loan = _idle[at];
         _idle.RemoveAt(at);
         _lastLent = s_time.GetTimestamp();
+        Growth?.BeginLoan(loan);
         return loan;
     }
 
@@ -318,6 +334,7 @@ internal sealed class ConnectionPool(DatabaseSource source, int size, int reserv
     {
         lock (_gate)
         {
+            Growth?.EndLoan(loan);
             if (loan.Connection.FullState != ConnectionState.Open)
             {
                 // The others may have broken for the same reason.

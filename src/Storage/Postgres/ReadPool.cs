@@ -29,7 +29,7 @@ internal sealed class ReadPool(
     public ConnectionPool Connections { get; } =
         new(source, options.ReadConnections, Math.Min(Reserve, options.ReadConnections))
         {
-            GrowthDelay = s_growthDelay,
+            Growth = new(s_growthDelay, new(CpuShortage.ReadOwnDemand, TimeProvider.System), TimeProvider.System),
         };
 
     public void Dispose()

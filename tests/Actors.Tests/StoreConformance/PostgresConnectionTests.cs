@@ -104,8 +104,8 @@ public sealed class PostgresConnectionTests : IDisposable
     {
         await using var source = (await OpenAsync(_proxy.Through(await _engine.ConnectionAsync())))
             .CreateSource("test", settings => settings.Pooling = false);
-        using var patient = new ConnectionPool(source, 9) { GrowthDelay = TimeSpan.FromHours(1) };
-        using var eager = new ConnectionPool(source, 9) { GrowthDelay = TimeSpan.FromMilliseconds(1) };
+        using var patient = new ConnectionPool(source, 9) { Growth = GrowthAfter(TimeSpan.FromHours(1)) };
+        using var eager = new ConnectionPool(source, 9) { Growth = GrowthAfter(TimeSpan.FromMilliseconds(1)) };
         var before = _proxy.Connections;
 
         await Task.WhenAll(Enumerable.Range(0, 9).Select(async _ => (await patient.RentAsync(Token)).Dispose()));
@@ -113,6 +113,44 @@ public sealed class PostgresConnectionTests : IDisposable
 
         Assert.Equal(before + 1 + 3, _proxy.Connections);
         Array.ForEach(held, loan => loan.Dispose());
+
+        static PoolGrowth GrowthAfter(TimeSpan delay) =>
+            new(delay, new(static () => TimeSpan.Zero, TimeProvider.System), TimeProvider.System);
+    }
+
+    [Fact]
+    public async Task A_pool_does_not_grow_while_the_node_lacks_CPU_time_and_grows_once_it_has_some()
+    {
+        await using var source = (await OpenAsync(_proxy.Through(await _engine.ConnectionAsync())))
+            .CreateSource("test", settings => settings.Pooling = false);
+        var clock = new SteppingClock();
+        var demand = TimeSpan.Zero;
+        var readings = 0;
+        var busyReadingsOver = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var cpu = new CpuShortage(ReadDemand, clock);
+
+        // The time of the growth rule does not pass, so no loan counts as long.
+        using var pool = new ConnectionPool(source, 2) { Growth = new(TimeSpan.Zero, cpu, new SteppingClock()) };
+        using var held = await pool.RentAsync(Token);
+        var before = _proxy.Connections;
+        clock.Step = TimeSpan.FromMilliseconds(100);
+
+        using var second = await pool.RentAsync(Token);
+
+        Assert.True(busyReadingsOver.Task.IsCompleted, $"The pool grew after {readings} readings.");
+        Assert.Equal(before, await busyReadingsOver.Task);
+        Assert.Equal(before + 1, _proxy.Connections);
+
+        TimeSpan ReadDemand()
+        {
+            if (++readings > 10)
+            {
+                busyReadingsOver.TrySetResult(_proxy.Connections);
+                return demand;
+            }
+
+            return demand += TimeSpan.FromHours(1);
+        }
     }
 
     [Fact]
@@ -221,4 +259,16 @@ public sealed class PostgresConnectionTests : IDisposable
 
     private Task<PostgresDatabase> OpenAsync(string connection) =>
         PostgresDatabase.OpenAsync(connection, TimeProvider.System, _engine.Log, Token);
+
+    /// <summary>Advances by one step each time that it is read.</summary>
+    private sealed class SteppingClock : TimeProvider
+    {
+        private long _ticks;
+
+        public TimeSpan Step { get; set; }
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => Interlocked.Add(ref _ticks, Step.Ticks);
+    }
 }

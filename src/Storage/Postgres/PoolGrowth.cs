@@ -1,0 +1,39 @@
+namespace MailCluster.Storage.Postgres;
+
+/// <summary>
+/// Decides whether another connection would shorten the queue of a <see cref="ConnectionPool"/>. It would if the open
+/// ones wait for the database. It would not if their replies wait for this node's CPU, and each connection takes about
+/// 15 MiB in the server (decision 73). Call its methods under the pool's lock.
+/// </summary>
+/// <param name="delay">How long callers must wait without a break. The open connections serve a burst sooner.</param>
+internal sealed class PoolGrowth(TimeSpan delay, CpuShortage cpu, TimeProvider time)
+{
+    /// <summary>A connection that has been lent for this long is replaced even without spare CPU time (I15).</summary>
+    private static readonly TimeSpan s_longLoan = TimeSpan.FromSeconds(0.25);
+
+    private readonly Dictionary<object, long> _lentAt = [];
+    private long _shortSince;
+
+    /// <summary>The time between two decisions.</summary>
+    public TimeSpan Delay => delay;
+
+    /// <summary>It reads files, so ask it outside the lock.</summary>
+    public CpuShortage Cpu => cpu;
+
+    /// <summary>True if callers have been waiting for long enough, provided that some still do.</summary>
+    public bool HasLasted => time.GetElapsedTime(_shortSince) >= delay;
+
+    /// <summary>Call it when the first caller has to wait, and after the pool has grown.</summary>
+    public void BeginShortage() => _shortSince = time.GetTimestamp();
+
+    public void BeginLoan(object loan) => _lentAt[loan] = time.GetTimestamp();
+
+    public void EndLoan(object loan) => _lentAt.Remove(loan);
+
+    /// <param name="extra">How many connections the pool has beyond its reserve.</param>
+    public bool IsDue(bool mayLackCpu, int extra)
+    {
+        var longLoans = _lentAt.Values.Count(since => time.GetElapsedTime(since) >= s_longLoan);
+        return HasLasted && (!mayLackCpu || longLoans > extra);
+    }
+}

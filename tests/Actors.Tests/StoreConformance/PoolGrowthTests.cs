@@ -1,0 +1,82 @@
+using MailCluster.Storage.Postgres;
+using MailCluster.Testing;
+using Xunit;
+
+namespace MailCluster.Actors.Tests.StoreConformance;
+
+/// <summary>Callers are always waiting, and the pool considers another connection every 50 ms.</summary>
+public sealed class PoolGrowthTests
+{
+    private const int CheckMilliseconds = 50;
+    private const int Reserve = 3;
+    private const int ConnectionsMax = 12;
+
+    private readonly SeededScheduler _clock = new(1);
+    private readonly PoolGrowth _growth;
+    private TimeSpan _demand;
+
+    public PoolGrowthTests()
+    {
+        _growth = new(TimeSpan.FromMilliseconds(CheckMilliseconds), new(() => _demand, _clock.Time), _clock.Time);
+        _growth.BeginShortage();
+    }
+
+    [Theory]
+    [InlineData(0.1)]
+    [InlineData(0.6)]
+    public void A_node_with_spare_CPU_time_uses_all_connections_for_a_distant_database(double demand) =>
+        Assert.Equal(ConnectionsMax, Play(1_000, perRead: 50, _ => demand));
+
+    [Theory]
+    [InlineData(0.8)]
+    [InlineData(3.0)]
+    public void Reads_that_wait_for_the_CPU_do_not_make_the_pool_grow(double demand) =>
+        Assert.Equal(Reserve, Play(60_000, perRead: 200, _ => demand));
+
+    [Theory]
+    [InlineData(1_500)]
+    [InlineData(5_000)]
+    public void A_slow_database_makes_the_pool_grow_while_the_CPU_is_busy(int perRead) =>
+        Assert.Equal(ConnectionsMax, Play(2_000, perRead, _ => 3));
+
+    [Fact]
+    public void The_pool_grows_within_three_seconds_after_the_shortage_of_CPU_has_ended() =>
+        Assert.Equal(ConnectionsMax, Play(33_000, perRead: 50, now => now < 30_000 ? 2 : 0.1));
+
+    [Fact]
+    public void The_demand_of_this_process_includes_its_waits_for_a_core()
+    {
+        var demand = CpuShortage.ReadOwnDemand();
+
+        Assert.True(demand > Environment.CpuUsage.TotalTime / Environment.ProcessorCount);
+    }
+
+    /// <summary>All times are milliseconds. Returns the number of connections at the end.</summary>
+    /// <param name="demandAt">The share of the time for which the threads run or wait to run.</param>
+    private int Play(int duration, int perRead, Func<int, double> demandAt)
+    {
+        var step = TimeSpan.FromMilliseconds(CheckMilliseconds);
+        List<int> readEnds = [.. Enumerable.Repeat(0, Reserve)];
+        for (var now = 0; now < duration; now += CheckMilliseconds)
+        {
+            for (var connection = 0; connection < readEnds.Count; connection++)
+            {
+                if (readEnds[connection] <= now)
+                {
+                    readEnds[connection] = now + perRead;
+                    _growth.BeginLoan(connection);
+                }
+            }
+
+            _clock.Advance(step);
+            _demand += step * demandAt(now);
+            if (readEnds.Count < ConnectionsMax && _growth.IsDue(_growth.Cpu.IsPossible(), readEnds.Count - Reserve))
+            {
+                readEnds.Add(0);
+                _growth.BeginShortage();
+            }
+        }
+
+        return readEnds.Count;
+    }
+}
