@@ -31,14 +31,15 @@ class Host:
 
 
 @contextlib.contextmanager
-def mailcluster(outside: Outside, population: Population, program: str, nodes: int) -> Iterator[Host]:
-    """Runs the configuration that "init" writes. More than one node share a PostgreSQL server."""
+def mailcluster(outside: Outside, population: Population, program: str, nodes: int,
+                has_postgres: bool) -> Iterator[Host]:
+    """Runs the configuration that "init" writes."""
     with contextlib.ExitStack() as stack:
         # Two hosts that mapped the same files would each be charged for only a part of them.
         copy = Path(stack.enter_context(tempfile.TemporaryDirectory()), "program")
         program = str(shutil.copytree(Path(program).parent, copy) / Path(program).name)
         settings = {"Outbound__Port": str(REMOTE_PORT), "Outbound__AllowedNetworks__0": f"{REMOTE_NETWORK}.0/24"}
-        database = stack.enter_context(postgres()) if nodes > 1 else None
+        database = stack.enter_context(postgres()) if has_postgres else None
         started = stack.enter_context(cluster(program, settings | (database.settings() if database else {})))
         first = started.add_node(prefix=PIN)  # .NET sizes its thread pool by the cores that it has at its start
         first.api("POST", "/imports", {"aliases": [], "users": [

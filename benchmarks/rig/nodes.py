@@ -73,6 +73,13 @@ class Node:
         self.process.kill()
         self.process.wait()
 
+    def log_entries(self) -> list[dict[str, Any]]:
+        entries = []
+        for line in self.log.read_text(errors="replace").splitlines():
+            with contextlib.suppress(json.JSONDecodeError):  # the last line can be incomplete
+                entries.append(json.loads(line))
+        return entries
+
     def http(self, method: str, path: str, body: bytes | None = None) -> str:
         token = (self.data / "admin.token").read_text().strip()
         request = urllib.request.Request(
@@ -124,10 +131,9 @@ class Cluster:
         """Summarizes the warnings and errors of all logs, with a line for each event."""
         events = collections.defaultdict(list)
         for node in self.nodes:
-            for line in node.log.read_text(errors="replace").splitlines():
-                with contextlib.suppress(json.JSONDecodeError):  # the last line can be incomplete
-                    if (entry := json.loads(line))["level"] != "info":
-                        events[entry.get("event")].append((entry["time"][11:19], entry["message"]))
+            for entry in node.log_entries():
+                if entry["level"] != "info":
+                    events[entry.get("event")].append((entry["time"][11:19], entry["message"]))
         return [f"Event {event}, {len(found)} times from {min(found)[0]} to {max(found)[0]}: {min(found)[1]}"
                 for event, found in events.items()]
 
