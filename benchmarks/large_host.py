@@ -44,6 +44,7 @@ class Host:
         self.settings = {**database.settings, "Web__Bindings__0__Endpoint": "127.0.0.1:0",
                          "Web__Bindings__0__Tls": "None", "Outbound__Enabled": "true",
                          "Outbound__Resolvers__0": resolver, "Cluster__LeaseDuration": "00:00:30",
+                         "Node__JobDelay": "00:00:00",
                          "Smtp__Greylisting__Enabled": "true", "Smtp__Greylisting__Delay": "00:00:01",
                          "Smtp__Greylisting__MaxEntries": str(2 * users), "Acme__DirectoryUrl": AUTHORITY}
 

@@ -40,9 +40,10 @@ internal static class Composition
     /// Opens the store and registers all services. Ports open later, when the node starts.
     /// </summary>
     /// <param name="onJoining">See <see cref="ClusterNodeOptions.OnJoining"/>.</param>
+    /// <param name="isScratch">True for the node of the warm-up, which exports nothing and ignores signals.</param>
     public static async Task<Node> OpenAsync(
         MailClusterOptions options, Stream logOutput, TimeProvider time, Action<ClusterMember>? onJoining = null,
-        StartupHealth? health = null)
+        StartupHealth? health = null, bool isScratch = false)
     {
         ProcessHeaps.LimitArenas();
         var foundation = Foundation.Make(options.Log, logOutput, time);
@@ -52,7 +53,12 @@ internal static class Composition
             "mailcluster", new NodeSetup(time, foundation.Loggers, new ActorsMetrics(foundation.Meters))));
         try
         {
-            foundation.Export(options.Telemetry, options.Node.Name);
+            if (!isScratch)
+            {
+                // The environment can name a collector too.
+                foundation.Export(options.Telemetry, options.Node.Name);
+            }
+
             MigrationGuard check = (session, schema) => new StartCheck(options, time).RunAsync(session, schema, health);
             var cluster = options.Store.Kind == StoreKind.PostgreSql
                 ? await ClusterNode.JoinAsync(
@@ -76,6 +82,11 @@ internal static class Composition
                 await builder.Services.AddSecretsAsync(options, store, cluster, foundation.Loggers, time);
                 await builder.Services.AddBodiesAsync(options, store, foundation.Meters, foundation.Loggers, time);
                 builder.Services.AddSingleton(await actors);
+                if (isScratch)
+                {
+                    builder.Services.AddSingleton<IHostLifetime, SilentLifetime>();
+                }
+
                 return new Node(options, foundation, store, cluster, Build(builder), builder.Services, http);
             }
             catch
@@ -202,7 +213,7 @@ internal static class Composition
 
     private static void AddJobs(IServiceCollection services, MailClusterOptions options, IMailStore store)
     {
-        services.AddJobRunner(store);
+        services.AddJobRunner(store, options.Node.JobDelay);
         services.AddSingleton(options.Quota.Removed).AddJobs<LifecycleJobs>(static jobs => jobs.Create());
         services.AddSingleton<DkimRotation>().AddJobs<DkimRotation>(static rotation => [rotation.CreateJob()]);
         services.AddSingleton<DkimActivation>().AddJobs<DkimActivation>(static keys => [keys.CreateJob()]);

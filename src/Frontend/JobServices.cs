@@ -20,7 +20,7 @@ internal static class JobServices
     public static IEnumerable<Job> GetJobs(this IServiceProvider services) =>
         services.GetServices<Job[]>().SelectMany(static jobs => jobs);
 
-    public static void AddJobRunner(this IServiceCollection services, IMailStore store)
+    public static void AddJobRunner(this IServiceCollection services, IMailStore store, TimeSpan startDelay)
     {
         var (claims, sweeper) = store is SqliteMailStore single
             ? (single.JobStore, single.Sweeper)
@@ -35,6 +35,7 @@ internal static class JobServices
                 provider.GetRequiredService<ILoggerFactory>().CreateLogger("MailCluster.Jobs"), claims)
             {
                 IsTrial = () => trial.IsOn,
+                StartDelay = startDelay,
             };
             provider.GetRequiredService<ProfileCache>().Noticed += runner.OnNoticed;
             provider.GetService<IShardHomes>()?.Changed += runner.OnShardsMoved;

@@ -13,13 +13,14 @@ using Microsoft.Extensions.Options;
 namespace MailCluster.Frontend;
 
 /// <summary>
-/// Answers health probes on Http.Endpoint while the node opens its store, which can take long when it migrates or waits
-/// for a lock. A probe without an answer would restart the node, and the migration with it. The port opens only after
-/// a second, so a normal start does not pay for a second web server.
+/// Answers health probes on Http.Endpoint while the node warms up and opens its store, which can take long when it
+/// migrates or waits for a lock. A probe without an answer would restart the node, and the migration with it. The port
+/// opens only after a second, so a quick start does not pay for a second web server.
 /// </summary>
 internal sealed class StartupHealth : IHttpApplication<HttpContext>, IAsyncDisposable
 {
-    private const string Reason = "the node is starting: it is opening or migrating the store";
+    private const string OpeningReason = "the node is starting: it is opening or migrating the store";
+    private const string WarmUpReason = "the node is starting: it is warming up";
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -28,6 +29,10 @@ internal sealed class StartupHealth : IHttpApplication<HttpContext>, IAsyncDispo
     private readonly HashSet<EndPoint> _bound = [];
 
     public StartupHealth(MailClusterOptions options, TimeProvider time) => _running = RunAsync(options, time);
+
+    public bool IsWarmingUp { get; set; }
+
+    private string Reason => IsWarmingUp ? WarmUpReason : OpeningReason;
 
     /// <summary>Returns whether this server got the port, which shows that no other program listens there.</summary>
     public bool HasBound(IPEndPoint endpoint)

@@ -48,6 +48,7 @@ public sealed class RunningNode : IAsyncLifetime
             ["MailCluster:Http:Endpoint"] = "127.0.0.1:0",
             ["MailCluster:Accounts:AdministratorIterations"] = "4096",
             ["MailCluster:Node:DrainTimeout"] = "00:00:05",
+            ["MailCluster:Node:JobDelay"] = "00:00:00",
             ["MailCluster:BackPressure:MinFreeDisk"] = MinFreeDisk.ToString(CultureInfo.InvariantCulture),
 
             // Other tests keep the machine busy, which must not make this node reject clients.

@@ -68,6 +68,9 @@ internal sealed class Job(string name, JobScope scope, TimeSpan interval, JobBat
     /// <summary>The time between the start of the node and the first batch.</summary>
     public TimeSpan FirstDelay { get; init; }
 
+    /// <summary>True if no client depends on the job's first batch. See <see cref="JobRunner.StartDelay"/>.</summary>
+    public bool CanWait { get; init; }
+
     public JobTrigger Trigger { get; init; }
 
     /// <summary>The time between a wake-up and the batch, so that a burst of changes shares one run.</summary>

@@ -47,11 +47,11 @@ internal sealed class JobLoop(Job job, IJobStore? store, Func<bool> isTrial, Tim
     private bool IsPaused => job.IsPaused || (job.HasOutsideEffects && isTrial());
 
     /// <summary>Ends only by cancellation, and never throws.</summary>
-    public async Task RunAsync(CancellationToken stop)
+    public async Task RunAsync(TimeSpan firstDelay, CancellationToken stop)
     {
         try
         {
-            await Task.Delay(job.FirstDelay, time, stop);
+            await Task.Delay(firstDelay, time, stop);
             while (true)
             {
                 // A batch may complete synchronously. It must not hold up the node's start or a thread of the store.

@@ -8,11 +8,17 @@ namespace MailCluster.Actors.Jobs;
 /// <param name="store">If null, this runner runs every job and keeps the positions in memory.</param>
 internal sealed class JobRunner(TimeProvider time, ILogger log, IJobStore? store = null) : IAsyncDisposable
 {
+    /// <summary>An operator who gives a job a short interval expects it to run soon.</summary>
+    private const int WaitingIntervalsMax = 3;
+
     private readonly CancellationTokenSource _stop = new();
     private ImmutableArray<(JobLoop Loop, Task Running)> _jobs = [];
 
     /// <summary>While it returns true, jobs with effects outside the database are paused.</summary>
     public Func<bool> IsTrial { get; init; } = static () => false;
+
+    /// <summary>The jobs that can wait start this much later, because a new node needs its CPU for clients.</summary>
+    public TimeSpan StartDelay { get; init; }
 
     public IEnumerable<JobStatus> Statuses => _jobs.Select(static job => job.Loop.Status);
 
@@ -27,7 +33,7 @@ internal sealed class JobRunner(TimeProvider time, ILogger log, IJobStore? store
             }
 
             var loop = new JobLoop(job, job.Scope == JobScope.Cluster ? store : null, IsTrial, time, log);
-            _jobs = _jobs.Add((loop, loop.RunAsync(_stop.Token)));
+            _jobs = _jobs.Add((loop, loop.RunAsync(FirstDelayOf(job), _stop.Token)));
         }
 
         return this;
@@ -52,6 +58,18 @@ internal sealed class JobRunner(TimeProvider time, ILogger log, IJobStore? store
             await Task.WhenAll(_jobs.Select(static job => job.Running));
             _stop.Dispose();
         }
+    }
+
+    /// <summary>The delay is added to the job's own, so that the jobs do not all start at the same moment.</summary>
+    private TimeSpan FirstDelayOf(Job job)
+    {
+        if (!job.CanWait)
+        {
+            return job.FirstDelay;
+        }
+
+        var delayMax = job.Interval * WaitingIntervalsMax;
+        return job.FirstDelay + (StartDelay < delayMax ? StartDelay : delayMax);
     }
 
     private void Wake(Func<JobLoop, bool> isAffected)

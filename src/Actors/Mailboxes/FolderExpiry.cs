@@ -43,8 +43,11 @@ internal sealed class FolderExpiry(
 
     private readonly ILogger _log = logs.CreateLogger("MailCluster.Mailboxes");
 
-    public Job CreateJob() =>
-        new("folder-expiry", JobScope.Cluster, Interval, RunBatchAsync) { FirstDelay = TimeSpan.FromMinutes(2) };
+    public Job CreateJob() => new("folder-expiry", JobScope.Cluster, Interval, RunBatchAsync)
+    {
+        FirstDelay = TimeSpan.FromMinutes(2),
+        CanWait = true,
+    };
 
     private async Task<JobStep> RunBatchAsync(string position, CancellationToken cancellationToken)
     {

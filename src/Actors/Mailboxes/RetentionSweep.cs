@@ -107,6 +107,7 @@ public sealed class RetentionSweep : IAsyncDisposable
 
     private Job CreateJob(JobBatch batch) => new("mail-retention", JobScope.Cluster, _options.Interval, batch)
     {
+        CanWait = true,
         LogOutage = failure => MailboxLog.RetentionFailed(_log, failure),
     };
 

@@ -73,7 +73,7 @@ public sealed class MailTrace : IAsyncDisposable
     internal Job[] CreateJobs() =>
     [
         new("trace-write", JobScope.Node, Tick + _options.WriteInterval, WriteIfDueAsync) { FirstDelay = Tick },
-        new("trace-retention", JobScope.Cluster, TrimInterval, TrimAsync) { FirstDelay = Tick },
+        new("trace-retention", JobScope.Cluster, TrimInterval, TrimAsync) { FirstDelay = Tick, CanWait = true },
     ];
 
     /// <summary>Records an event at the present time; thread-safe.</summary>

@@ -48,7 +48,7 @@ internal sealed class OutgoingReports(
 
     public Job CreateJob() => new("report-sending", JobScope.Cluster, TimeSpan.FromMinutes(15), SendNextAsync)
     {
-        FirstDelay = TimeSpan.FromMinutes(1), HasOutsideEffects = true,
+        FirstDelay = TimeSpan.FromMinutes(1), CanWait = true, HasOutsideEffects = true,
     };
 
     private static MimePart Attachment(ReportLabel label, string text)

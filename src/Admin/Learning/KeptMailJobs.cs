@@ -16,10 +16,15 @@ internal sealed class KeptMailJobs(JunkOptions options, KeptMailStore store, Tim
 
     public Job[] CreateJobs() => !options.Learns ? [] :
     [
-        new("junk-kept-mail", JobScope.Cluster, Interval, CollectAsync),
-        new("junk-lesson-review", JobScope.Cluster, options.PollInterval, async (_, stop) => JobStep.MoreIf(
-            await store.ConfirmAsync(time.GetUtcNow() - Interval, time.GetUtcNow() - options.WantedAfter, stop))),
+        new("junk-kept-mail", JobScope.Cluster, Interval, CollectAsync) { CanWait = true },
+        new("junk-lesson-review", JobScope.Cluster, options.PollInterval, ReviewAsync) { CanWait = true },
     ];
+
+    private async Task<JobStep> ReviewAsync(string position, CancellationToken cancellationToken)
+    {
+        var now = time.GetUtcNow();
+        return JobStep.MoreIf(await store.ConfirmAsync(now - Interval, now - options.WantedAfter, cancellationToken));
+    }
 
     private async Task<JobStep> CollectAsync(string position, CancellationToken cancellationToken)
     {

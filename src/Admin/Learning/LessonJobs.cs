@@ -36,14 +36,20 @@ internal sealed class LessonJobs(
         if (options.Learns)
         {
             yield return new("junk-lesson-limit", JobScope.Cluster, TimeSpan.FromMinutes(1), async (_, stop) =>
-                JobStep.MoreIf(await lessons.TrimAsync(stop) || await filings.TrimAsync(stop)));
+                JobStep.MoreIf(await lessons.TrimAsync(stop) || await filings.TrimAsync(stop)))
+            {
+                CanWait = true,
+            };
         }
 
         if (options.Classifies)
         {
             yield return new("junk-training", JobScope.Cluster, options.PollInterval, (_, stop) => TrainAsync(stop));
             yield return new("junk-history-expiry", JobScope.Cluster, TimeSpan.FromHours(1), async (_, stop) =>
-                JobStep.MoreIf(await sent.TrimAsync(stop) || await volumes.TrimAsync(stop)));
+                JobStep.MoreIf(await sent.TrimAsync(stop) || await volumes.TrimAsync(stop)))
+            {
+                CanWait = true,
+            };
         }
 
         if (options.RspamdUrl is { } url)

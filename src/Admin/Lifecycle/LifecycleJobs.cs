@@ -14,6 +14,7 @@ internal sealed class LifecycleJobs(
         new("terminated-tenants", JobScope.Cluster, TimeSpan.FromMinutes(1), (_, stop) => EraseAsync(stop))
         {
             FirstDelay = TimeSpan.FromMinutes(1),
+            CanWait = true,
         },
         new("lifted-locks", JobScope.Cluster, TimeSpan.FromHours(6), async (_, stop) =>
             JobStep.MoreIf(await locks.ForgetBatchAsync(stop)))

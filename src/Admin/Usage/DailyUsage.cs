@@ -21,6 +21,7 @@ internal sealed class DailyUsage(DailyUsageStore store, SentRecorder sent, TimeP
         new("daily-usage", JobScope.Cluster, TimeSpan.FromHours(1), SampleAsync)
         {
             FirstDelay = TimeSpan.FromMinutes(1),
+            CanWait = true,
         },
         new("daily-usage-expiry", JobScope.Cluster, TimeSpan.FromHours(6), TrimAsync)
         {

@@ -5,6 +5,7 @@ using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Reload;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Frontend.WarmUp;
 using MailCluster.Remote.Certificates;
 using MailCluster.Storage;
 
@@ -96,6 +97,11 @@ internal static class ServeCommand
         try
         {
             await using var node = await StartAsync(terminal, request, loaded, options, cancellationToken);
+            if (node is null)
+            {
+                return ExitCode.Done;
+            }
+
             hangup?.Start(node.Services.GetRequiredService<ConfigurationReload>());
             if (request.ReadyFile is not null)
             {
@@ -124,7 +130,8 @@ internal static class ServeCommand
         }
     }
 
-    private static async Task<Node> StartAsync(
+    /// <returns>Null if the process was told to stop during the warm-up.</returns>
+    private static async Task<Node?> StartAsync(
         Terminal terminal, ServeRequest request, LoadedConfiguration loaded, MailClusterOptions options,
         CancellationToken cancellationToken)
     {
@@ -134,8 +141,15 @@ internal static class ServeCommand
             try
             {
                 await using var health = new StartupHealth(options, TimeProvider.System);
+                var warmUp = attempt > 1 ? null : await new NodeWarmUp(options, new AlignedClock()).RunAsync(health);
+                if (warmUp is { IsSignalled: true })
+                {
+                    return null;
+                }
+
                 node = await Composition.OpenAsync(
                     options, Console.OpenStandardOutput(), new AlignedClock(), joining => member = joining, health);
+                warmUp?.WriteTo(node.Loggers.CreateLogger("MailCluster.Node"));
                 await PrepareAndStartAsync(node, health, terminal, request, loaded, cancellationToken);
                 isStarted = true;
                 return node;

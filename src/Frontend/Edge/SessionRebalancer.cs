@@ -35,6 +35,9 @@ internal sealed class SessionRebalancer(
         new("session-rebalancing", JobScope.Shard, QuietIntervals * _interval, (_, stop) => RunAsync(stop))
         {
             WakeDelay = SettlingIntervals * _interval,
+
+            // Sessions pile up on a new node because it is slow, and closing them would add more logins.
+            CanWait = true,
         },
     ];
 

@@ -9,6 +9,13 @@ namespace MailCluster.Frontend.Options;
 /// <param name="AdvertisedAddress">The host:port at which other nodes reach this one. Used only in a cluster.</param>
 public sealed record NodeOptions(string Name, string DataDirectory, string? AdvertisedAddress, TimeSpan DrainTimeout)
 {
+    private static readonly TimeSpan WarmUpMax = TimeSpan.FromSeconds(15);
+
+    /// <summary>The longest warm-up. Zero turns it off.</summary>
+    internal TimeSpan WarmUp { get; init; }
+
+    internal TimeSpan JobDelay { get; init; }
+
     internal static NodeOptions Read(OptionReader reader, string hostName)
     {
         var name =
@@ -32,7 +39,16 @@ public sealed record NodeOptions(string Name, string DataDirectory, string? Adve
             reader.Duration("DrainTimeout", TimeSpan.FromMinutes(11), TimeSpan.Zero, TimeSpan.FromDays(1),
                 "How long a node that is shutting down waits for sessions to finish, and for remote servers to "
                 + "confirm outbound mail. The default is one minute more than the longest default ConnectionTimeout, "
-                + "so that no SMTP transaction that is open at the signal is interrupted."));
+                + "so that no SMTP transaction that is open at the signal is interrupted."))
+        {
+            WarmUp = reader.Duration("WarmUp", WarmUpMax, TimeSpan.Zero, WarmUpMax,
+                "The longest time for which a cluster node runs its usual code before it joins, so that its first "
+                + "clients do not wait for the compiler. The node skips this if no other node is serving, or if it "
+                + "resumes after a crash. 0 turns the warm-up off."),
+            JobDelay = reader.Duration("JobDelay", TimeSpan.FromMinutes(3), TimeSpan.Zero, TimeSpan.FromMinutes(15),
+                "How much later a new node starts the background jobs that can wait (see jobs.md). A job is delayed "
+                + "by at most three of its intervals."),
+        };
     }
 
     private static readonly System.Buffers.SearchValues<char> NameCharacters =

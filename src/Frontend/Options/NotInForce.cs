@@ -18,6 +18,7 @@ public static class NotInForce
     public static readonly ImmutableArray<NotInForceKey> OfLoneNode =
     [
         new("Node.AdvertisedAddress", Cluster),
+        new("Node.WarmUp", Cluster),
         new("Store.ConnectionString", Cluster),
         new("Store.ReadConnections", Cluster),
         new("Store.CommitConnections", Cluster),

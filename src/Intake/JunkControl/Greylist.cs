@@ -41,6 +41,7 @@ internal sealed class Greylist(
         async (_, stop) => JobStep.MoreIf(await store.TrimAsync(time.GetUtcNow(), stop)))
     {
         FirstDelay = IsOn ? TimeSpan.Zero : Interval,
+        CanWait = true,
     };
 
     /// <param name="passesSpf">Is called only for a client and an attempt that are both unknown.</param>

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net.Sockets;
 using MailCluster.Storage.Upgrades;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres;
@@ -139,6 +140,11 @@ public sealed class PostgresDatabase
 
         return database;
     }
+
+    /// <summary>Does not connect. The result is good only for <see cref="CreateSource"/>, and logs nothing.</summary>
+    /// <exception cref="StoreOpenException">The connection string is invalid.</exception>
+    internal static PostgresDatabase WithoutChecks(string connectionString) =>
+        new(ConnectionText.Parse(connectionString), NullLogger.Instance);
 
     /// <summary>
     /// Creates a source of connections to the writable server. Timeouts, application names and keep-alives override the

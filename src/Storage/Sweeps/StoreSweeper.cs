@@ -70,6 +70,7 @@ internal sealed class StoreSweeper
     {
         // The jobs start one after the other, so that they do not take all connections at once.
         FirstDelay = _options.Interval * (1 + (_jobs.Count / 100.0)),
+        CanWait = true,
         LogOutage = failure => StorageLog.SweepFailed(_log, failure.Message),
     });
 

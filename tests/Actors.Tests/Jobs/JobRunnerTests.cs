@@ -166,6 +166,29 @@ public sealed class JobRunnerTests
         Assert.Equal(["a", "a.", "a", "a."], _runs);
     }
 
+    [Fact]
+    public void A_job_that_can_wait_starts_after_the_start_delay_or_three_intervals_even_if_it_is_woken()
+    {
+        Job[] jobs =
+        [
+            new("urgent", JobScope.Node, Hour, Record("urgent")),
+            new("frequent", JobScope.Node, Second * 50, Record("frequent")) { CanWait = true },
+            new("rare", JobScope.Node, Hour, Record("rare")) { CanWait = true, FirstDelay = Second * 10 },
+        ];
+        JobRunner runner = new(_clock.Time, NullLogger.Instance) { StartDelay = Second * 180 };
+        _clock.Post(() => runner.Start(jobs));
+        _clock.Post(jobs[2].Wake);
+
+        _clock.Advance(Second * 149);
+        Assert.Equal(["urgent"], _runs);
+
+        _clock.Advance(Second * 40);
+        Assert.Equal(["urgent", "frequent"], _runs);
+
+        _clock.Advance(Second * 2);
+        Assert.Equal(["urgent", "frequent", "rare"], _runs);
+    }
+
     private static JobStatus Status(JobRunner runner) => runner.Statuses.First();
 
     private JobBatch Record(string label, Func<string, JobStep>? step = null) => (position, _) =>

@@ -104,6 +104,7 @@ internal sealed partial class Node : IDisposable
     public static ToolResult Refused(NodeSettings settings)
     {
         using Node node = new(settings, mayShare: false);
+        settings.WhileStarting?.Invoke(node);
         Assert.True(node._process.WaitForExit(settings.LongestStart), $"It went on running:\n{node.Log}");
         node._process.WaitForExit();
         Assert.False(File.Exists(node.ReadyFile), "It said that it was ready.");

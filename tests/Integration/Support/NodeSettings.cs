@@ -95,6 +95,14 @@ internal sealed class NodeSettings
         {
             // The default costs up to a second for each administrator's login. Older releases lack the key.
             (file["MailCluster"]!["Accounts"] ??= new JsonObject())["AdministratorIterations"] ??= 4096;
+
+            // Few tests are about the start of a node, and the others would only wait for it.
+            var node = file["MailCluster"]!["Node"]!;
+            node["JobDelay"] ??= "00:00:00";
+            if (Root["Cluster"] is not null)
+            {
+                node["WarmUp"] ??= "00:00:00";
+            }
         }
 
         return Workplace.Write("mailcluster.json", file.ToJsonString(Indented));

@@ -297,7 +297,7 @@ public sealed class PostgresClusterStore : IClusterStore, IAsyncDisposable
             cluster, version, nodes.ToImmutable(), version == known.Version ? known.Shards : shards.ToImmutable());
     }
 
-    private static NodeRow ReadNode(NpgsqlDataReader row) => new(
+    internal static NodeRow ReadNode(NpgsqlDataReader row) => new(
         new NodeId(row.GetInt32("id")), row.GetString("name"), new Incarnation(row.GetInt64("incarnation")),
         row.GetString("address"), (NodeState)row.GetInt16("state"), Left(row.GetDouble("lease_left")),
         row.GetString("version"), row.GetInt32("wire_version"))

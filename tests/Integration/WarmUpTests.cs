@@ -1,0 +1,98 @@
+using System.Net;
+using System.Net.Sockets;
+using MailCluster.Integration.Support;
+using MailCluster.Testing;
+using Xunit;
+
+namespace MailCluster.Integration;
+
+[Trait("Group", "cluster")]
+[Collection(nameof(Serial))]
+public sealed class WarmUpTests
+{
+    private const string WarmedUp = "The node has warmed up";
+
+    [Fact]
+    public void A_node_warms_up_without_a_trace_unless_it_is_alone_or_resumes_after_a_crash()
+    {
+        using NodeCluster cluster = StartFirstOfTwo();
+        Assert.Contains("because no other node is known to be serving", cluster[1].Log, StringComparison.Ordinal);
+
+        NodeSettings settings = cluster.Settings(2);
+        int port = FreePort.Reserve();
+        settings.Root["Http"]!["Endpoint"] = $"127.0.0.1:{port}";
+        settings.WhileStarting = _ =>
+        {
+            Until.True(() => Get(port, "health/ready").Contains("warming up", StringComparison.Ordinal), "it warms up");
+            Assert.Contains("\"live\"", Get(port, "health/live"), StringComparison.Ordinal);
+            Assert.Equal(1L, cluster.Execute("SELECT count(*) FROM node"));
+        };
+        cluster.StartNode(2);
+
+        Assert.Contains(WarmedUp, cluster[2].Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("warm-up.test", cluster[2].Log, StringComparison.Ordinal);
+        string metrics = Get(port, "metrics");
+        Assert.Matches(@"\nmailcluster_connections_\w+(\{.*\})? 0\n", metrics);
+        Assert.DoesNotMatch(
+            @"\nmailcluster_(connections|command|smtp|imap|pop3)_\w*(total|count)(\{.*\})? [1-9]", metrics);
+        Assert.Equal(1L, cluster.Execute("SELECT count(*) FROM domain"));
+        Assert.Equal(0L, cluster.Execute("SELECT count(*) FROM message"));
+        Until.True(() => !Directory.Exists(ScratchOf(settings)), "the scratch store is removed");
+        cluster[2].Deliver(1, "Subject: a\r\n\r\nText\r\n");
+        Assert.Single(cluster[2].Mailbox(1));
+
+        cluster.Kill(2);
+        settings.WhileStarting = null;
+        cluster.StartNode(2);
+
+        Assert.Contains("because its previous run has not left the cluster", cluster[2].Log, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_warm_up_ends_at_SIGTERM_and_when_the_last_other_node_stops()
+    {
+        using NodeCluster cluster = StartFirstOfTwo();
+        NodeSettings settings = cluster.Settings(2);
+        using TcpListener collector = new(IPAddress.Loopback, 0);
+        collector.Start();
+        settings.Environment["OTEL_EXPORTER_OTLP_ENDPOINT"] = $"http://{collector.LocalEndpoint}";
+        settings.WhileStarting = node =>
+        {
+            Until.True(() => Directory.Exists(ScratchOf(settings)), "it warms up");
+            node.Terminate();
+        };
+
+        ToolResult stopped = Node.Refused(settings);
+
+        Assert.Equal(0, stopped.ExitCode);
+        Assert.False(Directory.Exists(ScratchOf(settings)));
+        Assert.Equal(1L, cluster.Execute("SELECT count(*) FROM node"));
+        Assert.False(collector.Pending(), "The scratch node has exported its metrics.");
+
+        settings.Environment.Remove("OTEL_EXPORTER_OTLP_ENDPOINT");
+        settings.WhileStarting = _ =>
+        {
+            Until.True(() => Directory.Exists(ScratchOf(settings)), "it warms up");
+            cluster[1].Terminate();
+        };
+        cluster.StartNode(2);
+
+        Assert.Contains("because no other node is serving", cluster[2].Log, StringComparison.Ordinal);
+    }
+
+    private static NodeCluster StartFirstOfTwo() => NodeCluster.Start(
+        2, 1,
+        settings =>
+        {
+            settings.HasOwnProcess = true;
+            settings.Root["Node"]!["WarmUp"] = "15s";
+            settings.Root["Cluster"]!["LeaseDuration"] = "00:01:00";
+        },
+        isLoopback: true, running: 1);
+
+    private static string ScratchOf(NodeSettings settings) =>
+        Path.Combine(settings.Workplace.DataDirectory, "warm-up.tmp");
+
+    private static string Get(int port, string path) =>
+        Tool.Try("curl", null, "--silent", $"http://127.0.0.1:{port}/{path}").Output;
+}
