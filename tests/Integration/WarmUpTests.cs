@@ -11,6 +11,8 @@ namespace MailCluster.Integration;
 public sealed class WarmUpTests
 {
     private const string WarmedUp = "The node has warmed up";
+    private const string ClientActivity =
+        @"\nmailcluster_(command|delivery|smtp|imap|pop3)_\w*(total|count)(\{.*\})? [1-9]";
 
     [Fact]
     public void A_node_warms_up_without_a_trace_unless_it_is_alone_or_resumes_after_a_crash()
@@ -32,14 +34,14 @@ public sealed class WarmUpTests
         Assert.Contains(WarmedUp, cluster[2].Log, StringComparison.Ordinal);
         Assert.DoesNotContain("warm-up.test", cluster[2].Log, StringComparison.Ordinal);
         string metrics = Get(port, "metrics");
-        Assert.Matches(@"\nmailcluster_connections_\w+(\{.*\})? 0\n", metrics);
-        Assert.DoesNotMatch(
-            @"\nmailcluster_(connections|command|smtp|imap|pop3)_\w*(total|count)(\{.*\})? [1-9]", metrics);
+        Assert.Matches(@"\nmailcluster_smtp_messages_total(\{.*\})? 0\n", metrics);
+        Assert.DoesNotMatch(ClientActivity, metrics);
         Assert.Equal(1L, cluster.Execute("SELECT count(*) FROM domain"));
         Assert.Equal(0L, cluster.Execute("SELECT count(*) FROM message"));
         Until.True(() => !Directory.Exists(ScratchOf(settings)), "the scratch store is removed");
         cluster[2].Deliver(1, "Subject: a\r\n\r\nText\r\n");
         Assert.Single(cluster[2].Mailbox(1));
+        Assert.Matches(ClientActivity, Get(port, "metrics"));
 
         cluster.Kill(2);
         settings.WhileStarting = null;

@@ -39,7 +39,14 @@ internal sealed class NodeTableReader(string connectionString) : IAsyncDisposabl
 
     public async ValueTask DisposeAsync()
     {
-        await (_connection?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
-        await (_source?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
+        if (_connection is not null)
+        {
+            await _connection.DisposeAsync().ConfigureAwait(false);
+        }
+
+        if (_source is not null)
+        {
+            await _source.DisposeAsync().ConfigureAwait(false);
+        }
     }
 }
