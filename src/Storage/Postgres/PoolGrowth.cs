@@ -8,11 +8,18 @@ namespace MailCluster.Storage.Postgres;
 /// <param name="delay">How long callers must wait without a break. The open connections serve a burst sooner.</param>
 internal sealed class PoolGrowth(TimeSpan delay, CpuShortage cpu, TimeProvider time)
 {
-    /// <summary>A connection that has been lent for this long is replaced even without spare CPU time (I15).</summary>
+    /// <summary>If the database is slow, a loan of this length makes the pool grow even on a busy CPU (I15).</summary>
     private static readonly TimeSpan s_longLoan = TimeSpan.FromSeconds(0.25);
+
+    /// <summary>
+    /// The database counts as slow after this time without a short loan. A lack of CPU also makes many loans long, but
+    /// some remain short.
+    /// </summary>
+    private static readonly TimeSpan s_slowAfter = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<object, long> _lentAt = [];
     private long _shortSince;
+    private long? _lastShortLoanEnded;
 
     /// <summary>The time between two decisions.</summary>
     public TimeSpan Delay => delay;
@@ -28,12 +35,25 @@ internal sealed class PoolGrowth(TimeSpan delay, CpuShortage cpu, TimeProvider t
 
     public void BeginLoan(object loan) => _lentAt[loan] = time.GetTimestamp();
 
-    public void EndLoan(object loan) => _lentAt.Remove(loan);
+    public void EndLoan(object loan)
+    {
+        if (_lentAt.Remove(loan, out var since) && time.GetElapsedTime(since) < s_longLoan)
+        {
+            _lastShortLoanEnded = time.GetTimestamp();
+        }
+    }
 
     /// <param name="extra">How many connections the pool has beyond its reserve.</param>
-    public bool IsDue(bool mayLackCpu, int extra)
+    public bool IsDue(bool mayLackCpu, int extra) => HasLasted && (!mayLackCpu || WaitsForSlowDatabase(extra));
+
+    private bool WaitsForSlowDatabase(int extra)
     {
+        if (_lastShortLoanEnded is { } ended && time.GetElapsedTime(ended) < s_slowAfter)
+        {
+            return false;
+        }
+
         var longLoans = _lentAt.Values.Count(since => time.GetElapsedTime(since) >= s_longLoan);
-        return HasLasted && (!mayLackCpu || longLoans > extra);
+        return longLoans > extra;
     }
 }

@@ -33,6 +33,19 @@ public sealed class PoolGrowthTests
     public void Reads_that_wait_for_the_CPU_do_not_make_the_pool_grow(double demand) =>
         Assert.Equal(Reserve, Play(60_000, perRead: 200, _ => demand));
 
+    [Fact]
+    public void Long_reads_do_not_make_the_pool_grow_on_a_busy_CPU_while_some_reads_are_short()
+    {
+        int[] reads = [600, 400, 900, 300, 700, 50, 500];
+        var count = 0;
+
+        Assert.Equal(Reserve, Play(60_000, _ => reads[count++ % reads.Length], _ => 5));
+    }
+
+    [Fact]
+    public void A_database_that_becomes_slow_makes_the_pool_grow_within_three_seconds_while_the_CPU_is_busy() =>
+        Assert.Equal(ConnectionsMax, Play(13_000, now => now < 10_000 ? 50 : 5_000, _ => 3));
+
     [Theory]
     [InlineData(1_500)]
     [InlineData(5_000)]
@@ -51,9 +64,12 @@ public sealed class PoolGrowthTests
         Assert.True(demand > Environment.CpuUsage.TotalTime / Environment.ProcessorCount);
     }
 
+    private int Play(int duration, int perRead, Func<int, double> demandAt) => Play(duration, _ => perRead, demandAt);
+
     /// <summary>All times are milliseconds. Returns the number of connections at the end.</summary>
+    /// <param name="readAt">The duration of a read that begins at this time.</param>
     /// <param name="demandAt">The share of the time for which the threads run or wait to run.</param>
-    private int Play(int duration, int perRead, Func<int, double> demandAt)
+    private int Play(int duration, Func<int, int> readAt, Func<int, double> demandAt)
     {
         var step = TimeSpan.FromMilliseconds(CheckMilliseconds);
         List<int> readEnds = [.. Enumerable.Repeat(0, Reserve)];
@@ -63,7 +79,8 @@ public sealed class PoolGrowthTests
             {
                 if (readEnds[connection] <= now)
                 {
-                    readEnds[connection] = now + perRead;
+                    _growth.EndLoan(connection);
+                    readEnds[connection] = now + readAt(now);
                     _growth.BeginLoan(connection);
                 }
             }
