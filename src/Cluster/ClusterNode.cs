@@ -23,6 +23,11 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
     /// </summary>
     private static readonly TimeSpan OwnerTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>Moving a node's share takes about three seconds, unless the other nodes are overloaded.</summary>
+    private static readonly TimeSpan s_shareTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan s_sharePollInterval = TimeSpan.FromMilliseconds(100);
+
     private readonly PostgresClusterStore _store;
     private readonly NodeIdentity _identity;
     private readonly ClusterNodeOptions _options;
@@ -202,6 +207,19 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
         }
     }
 
+    /// <summary>
+    /// Waits a limited time for this node's share of the shards. Moves that compete with its first clients take many
+    /// times as long, and those clients wait for them (decision 98). It returns early if the node is stopping.
+    /// </summary>
+    public async Task WaitForShareAsync(CancellationToken stopping)
+    {
+        var since = _time.GetTimestamp();
+        while (!stopping.IsCancellationRequested && _time.GetElapsedTime(since) < s_shareTimeout && LacksShare())
+        {
+            await Task.Delay(s_sharePollInterval, _time, CancellationToken.None);
+        }
+    }
+
     public async Task HandOverAsync(CancellationToken cancellationToken) =>
         _ = await Member.DrainAsync(cancellationToken);
 
@@ -224,6 +242,8 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
 
     private bool KnowsOwners() => Links.Region is not null && Member.Owners.Table is { } table && table.Shards.All(
         shard => Member.Owners.Find(shard.Shard).Kind is HomeKind.Here or HomeKind.There);
+
+    private bool LacksShare() => Member.Owners.Table is { } table && WarmUpRule.WaitsForShards(_identity.Self, table);
 
     private sealed record KnownNames(ImmutableArray<NodeRow> Of, ImmutableArray<string> Names);
 }

@@ -111,10 +111,12 @@ internal sealed class Node(
     }
 
     /// <summary>Opens the ports. When it returns, the node is serving clients.</summary>
-    public Task StartAsync(CancellationToken cancellationToken) => StartAsync(null, cancellationToken);
+    public Task StartAsync(CancellationToken cancellationToken) =>
+        StartAsync(null, waitsForShards: false, cancellationToken);
 
     /// <param name="health">Holds the HTTP port until the node opens it.</param>
-    public async Task StartAsync(StartupHealth? health, CancellationToken cancellationToken)
+    /// <param name="waitsForShards">True if a cluster node should take its share before it is ready.</param>
+    public async Task StartAsync(StartupHealth? health, bool waitsForShards, CancellationToken cancellationToken)
     {
         // Initialize the slow, independent services in parallel.
         await Task.WhenAll(
@@ -142,6 +144,11 @@ internal sealed class Node(
         _outbound = app.Services.GetRequiredService<OutboundMail>();
         _ = app.Services.GetRequiredService<QuietCollection>();
         _jobs.Start(jobs[false]);
+        if (cluster is not null && waitsForShards)
+        {
+            await cluster.WaitForShareAsync(app.Lifetime.ApplicationStopping);
+        }
+
         app.Services.GetRequiredService<NodeStatus>().Serve();
     }
 

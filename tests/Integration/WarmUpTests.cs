@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using MailCluster.Integration.Support;
@@ -23,14 +24,20 @@ public sealed class WarmUpTests
         NodeSettings settings = cluster.Settings(2);
         int port = FreePort.Reserve();
         settings.Root["Http"]!["Endpoint"] = $"127.0.0.1:{port}";
+        long beforeRegistration = Stopwatch.GetTimestamp();
         settings.WhileStarting = _ =>
         {
             Until.True(() => Get(port, "health/ready").Contains("warming up", StringComparison.Ordinal), "it warms up");
             Assert.Contains("\"live\"", Get(port, "health/live"), StringComparison.Ordinal);
             Assert.Equal(1L, cluster.Execute("SELECT count(*) FROM node"));
+            Until.True(HasRegistered, "it registers", settings.LongestStart);
         };
         cluster.StartNode(2);
 
+        // On a busy machine the node may have stopped waiting, which it does after ten seconds.
+        bool hasShare = cluster.Execute("SELECT count(*) FROM shard WHERE owner = 2") is 512L;
+        bool mayHaveGivenUp = Stopwatch.GetElapsedTime(beforeRegistration) >= TimeSpan.FromSeconds(10);
+        Assert.True(hasShare || mayHaveGivenUp, "The node was ready before it had its share of the shards.");
         Assert.Contains(WarmedUp, cluster[2].Log, StringComparison.Ordinal);
         Assert.DoesNotContain("warm-up.test", cluster[2].Log, StringComparison.Ordinal);
         string metrics = Get(port, "metrics");
@@ -48,6 +55,18 @@ public sealed class WarmUpTests
         cluster.StartNode(2);
 
         Assert.Contains("because its previous run has not left the cluster", cluster[2].Log, StringComparison.Ordinal);
+
+        bool HasRegistered()
+        {
+            long asked = Stopwatch.GetTimestamp();
+            if (cluster.Execute("SELECT count(*) FROM node") is 2L)
+            {
+                return true;
+            }
+
+            beforeRegistration = asked;
+            return false;
+        }
     }
 
     [Fact]

@@ -150,7 +150,10 @@ internal static class ServeCommand
                 node = await Composition.OpenAsync(
                     options, Console.OpenStandardOutput(), new AlignedClock(), joining => member = joining, health);
                 warmUp?.WriteTo(node.Loggers.CreateLogger("MailCluster.Node"));
-                await PrepareAndStartAsync(node, health, terminal, request, loaded, cancellationToken);
+                var tenant = await PrepareAsync(node, terminal, request, loaded, cancellationToken);
+                await node.StartAsync(health, waitsForShards: warmUp is { Hurry: null }, cancellationToken);
+                LogListeners(node);
+                tenant?.Show(node, terminal);
                 isStarted = true;
                 return node;
             }
@@ -176,8 +179,9 @@ internal static class ServeCommand
             || (failure is IOException
                 && failure.Message.Contains("DeadLetter sender may not be null", StringComparison.Ordinal)));
 
-    private static async Task PrepareAndStartAsync(
-        Node node, StartupHealth health, Terminal terminal, ServeRequest request, LoadedConfiguration loaded,
+    /// <returns>The tenant of the demo, or null if there is no demo.</returns>
+    private static async Task<DemoTenant?> PrepareAsync(
+        Node node, Terminal terminal, ServeRequest request, LoadedConfiguration loaded,
         CancellationToken cancellationToken)
     {
         ReportInactiveSettings(node, loaded);
@@ -190,13 +194,15 @@ internal static class ServeCommand
         var tenant = request.Demo ? await DemoTenant.OpenAsync(node, cancellationToken) : null;
         node.Services.GetRequiredService<ConfigurationReload>().Source = request.Config is null ? null
             : new(Path.GetFullPath(request.Config), request.Data, loaded.Values, read => Adjust(read, request));
-        await node.StartAsync(health, cancellationToken);
+        return tenant;
+    }
+
+    private static void LogListeners(Node node)
+    {
         foreach (var (binding, endpoints) in node.Report().Listeners)
         {
             ServeLog.Listening(node.Loggers.CreateLogger("MailCluster.Node"), binding, string.Join(", ", endpoints));
         }
-
-        tenant?.Show(node, terminal);
     }
 
     private static void ReportInactiveSettings(Node node, LoadedConfiguration loaded)

@@ -1,6 +1,6 @@
 namespace MailCluster.Shared.Cluster;
 
-/// <summary>Decides whether a node that is about to join may first spend time on a warm-up (decision 98).</summary>
+/// <summary>Decides whether a starting node may take time to prepare before it is ready (decision 98).</summary>
 internal static class WarmUpRule
 {
     /// <summary>Returns why the node must start at once, or null if nobody waits for it.</summary>
@@ -13,9 +13,23 @@ internal static class WarmUpRule
             return "its previous run has not left the cluster";
         }
 
-        var isAnotherServing = nodes.Any(static node => node.State == NodeState.Up && node.LeaseLeft > TimeSpan.Zero);
-        return isAnotherServing ? null : "no other node is serving";
+        return nodes.Any(IsServing) ? null : "no other node is serving";
 
         bool IsOwn(NodeRow node) => node.Name.Equals(name, StringComparison.OrdinalIgnoreCase);
     }
+
+    /// <summary>Returns true while the node lacks some of its share of the shards, and other nodes serve.</summary>
+    public static bool WaitsForShards(NodePeer self, ClusterTable table)
+    {
+        var others = table.Nodes.Count(node => node.Id != self.Id && IsServing(node));
+        if (others == 0)
+        {
+            return false;
+        }
+
+        var share = ShardGroup.Count / (others + 1) * ShardGroup.Size;
+        return table.Shards.Count(shard => shard.Owner == self) < share;
+    }
+
+    private static bool IsServing(NodeRow node) => node.State == NodeState.Up && node.LeaseLeft > TimeSpan.Zero;
 }

@@ -29,6 +29,25 @@ public sealed class WarmUpRuleTests
         Assert.Equal("its previous run has not left the cluster", hurry);
     }
 
+    [Theory]
+    [InlineData(NodeState.Up, NodeState.Up, 41, true)]
+    [InlineData(NodeState.Up, NodeState.Up, 42, false)]
+    [InlineData(NodeState.Up, NodeState.Draining, 63, true)]
+    [InlineData(NodeState.Up, NodeState.Down, 64, false)]
+    [InlineData(NodeState.Draining, NodeState.Down, 0, false)]
+    public void A_node_waits_for_its_share_of_the_shards_only_while_another_one_serves(
+        NodeState second, NodeState third, int ownGroups, bool waits)
+    {
+        var self = Row("mx1", NodeState.Up, 10);
+        var other = Row("mx2", second, 10) with { Id = new(2) };
+        var last = Row("mx3", third, 10) with { Id = new(3) };
+        var shards = Enumerable.Range(0, MailboxId.Shards).Select(
+            number => new ShardRow(new(0, number), number < ownGroups * ShardGroup.Size ? self.Peer : other.Peer, 1));
+        var table = new ClusterTable("cluster", 1, [self, other, last], [.. shards]);
+
+        Assert.Equal(waits, WarmUpRule.WaitsForShards(self.Peer, table));
+    }
+
     private static NodeRow Row(string name, NodeState state, int lease) =>
         new(new(1), name, new(1), "", state, TimeSpan.FromSeconds(lease), "", 0);
 }
