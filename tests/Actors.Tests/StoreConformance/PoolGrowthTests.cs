@@ -46,11 +46,19 @@ public sealed class PoolGrowthTests
     public void A_database_that_becomes_slow_makes_the_pool_grow_within_three_seconds_while_the_CPU_is_busy() =>
         Assert.Equal(ConnectionsMax, Play(13_000, now => now < 10_000 ? 50 : 5_000, _ => 3));
 
+    [Fact]
+    public void Connections_that_wait_for_slow_commits_are_replaced_while_reads_are_short_and_the_CPU_is_busy()
+    {
+        var count = 0;
+
+        Assert.Equal(Reserve + 2, Play(4_000, _ => count++ < 2 ? 5_000 : 50, _ => 3));
+    }
+
     [Theory]
     [InlineData(1_500)]
     [InlineData(5_000)]
     public void A_slow_database_makes_the_pool_grow_while_the_CPU_is_busy(int perRead) =>
-        Assert.Equal(ConnectionsMax, Play(2_000, perRead, _ => 3));
+        Assert.Equal(ConnectionsMax, Play(3_000, perRead, _ => 3));
 
     [Fact]
     public void The_pool_grows_within_three_seconds_after_the_shortage_of_CPU_has_ended() =>
