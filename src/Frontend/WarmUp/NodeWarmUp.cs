@@ -75,6 +75,7 @@ internal sealed class NodeWarmUp(MailClusterOptions options, TimeProvider time)
     private async Task TryWorkAsync(StartupHealth health)
     {
         using var end = new CancellationTokenSource(options.Node.WarmUp * RoundsShare, time);
+        var signalWatch = EndAtSignalAsync(end);
         try
         {
             ScratchNode.RemoveFiles(options);
@@ -99,6 +100,17 @@ internal sealed class NodeWarmUp(MailClusterOptions options, TimeProvider time)
             // A cold node is better than none, so the start goes on after any failure.
             _failure = failure;
         }
+        finally
+        {
+            await end.CancelAsync();
+            await signalWatch;
+        }
+    }
+
+    private async Task EndAtSignalAsync(CancellationTokenSource end)
+    {
+        await _signal.Task.WaitAsync(end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await end.CancelAsync();
     }
 
     private async Task<string?> FindHurryAsync(NodeTableReader table, CancellationToken cancellationToken)
@@ -115,15 +127,14 @@ internal sealed class NodeWarmUp(MailClusterOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Ends the warm-up at a signal, or if the other nodes stop meanwhile.</summary>
+    /// <summary>Ends the warm-up if the other nodes stop meanwhile.</summary>
     private async Task WatchAsync(NodeTableReader table, CancellationTokenSource end)
     {
         try
         {
-            while (!_signal.Task.IsCompleted && !_hurry.Task.IsCompleted)
+            while (!_hurry.Task.IsCompleted)
             {
-                await Task.WhenAny(_signal.Task, Task.Delay(s_checkInterval, time, end.Token));
-                end.Token.ThrowIfCancellationRequested();
+                await Task.Delay(s_checkInterval, time, end.Token);
                 if (await FindHurryAsync(table, end.Token) is { } hurry)
                 {
                     _hurry.TrySetResult(hurry);
