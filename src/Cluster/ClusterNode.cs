@@ -243,7 +243,8 @@ internal sealed class ClusterNode : IShardDrain, IAsyncDisposable
     private bool KnowsOwners() => Links.Region is not null && Member.Owners.Table is { } table && table.Shards.All(
         shard => Member.Owners.Find(shard.Shard).Kind is HomeKind.Here or HomeKind.There);
 
-    private bool LacksShare() => Member.Owners.Table is { } table && WarmUpRule.WaitsForShards(_identity.Self, table);
+    private bool LacksShare() =>
+        Member.Owners.Table is { } table && WarmUpRule.WaitsForShards(Member.Owners.Self, table);
 
     private sealed record KnownNames(ImmutableArray<NodeRow> Of, ImmutableArray<string> Names);
 }

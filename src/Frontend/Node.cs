@@ -72,6 +72,9 @@ internal sealed class Node(
 
     public PrometheusExporter Metrics => foundation.Exporter;
 
+    /// <summary>True after a signal or a request to drain, which can come before the node is ready.</summary>
+    public bool IsStopping => app.Lifetime.ApplicationStopping.IsCancellationRequested;
+
     /// <summary>The open listeners. Valid only after the node has started.</summary>
     public IReadOnlyList<OpenListener> Listeners =>
     [

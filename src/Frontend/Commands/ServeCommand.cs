@@ -103,7 +103,7 @@ internal static class ServeCommand
             }
 
             hangup?.Start(node.Services.GetRequiredService<ConfigurationReload>());
-            if (request.ReadyFile is not null)
+            if (request.ReadyFile is not null && !node.IsStopping)
             {
                 node.WriteReadyFile(request.ReadyFile);
             }

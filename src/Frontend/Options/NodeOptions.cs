@@ -44,7 +44,8 @@ public sealed record NodeOptions(string Name, string DataDirectory, string? Adve
             WarmUp = reader.Duration("WarmUp", WarmUpMax, TimeSpan.Zero, WarmUpMax,
                 "The longest time for which a cluster node runs its usual code before it joins, so that its first "
                 + "clients do not wait for the compiler. The node skips this if no other node is serving, or if it "
-                + "resumes after a crash. 0 turns the warm-up off."),
+                + "resumes after a crash. After a warm-up, the node waits up to 10 s for its share of the shards "
+                + "before it is ready. 0 turns off the warm-up and that wait."),
             JobDelay = reader.Duration("JobDelay", TimeSpan.FromMinutes(3), TimeSpan.Zero, TimeSpan.FromMinutes(15),
                 "How much later a new node starts the background jobs that can wait (see jobs.md). A job is delayed "
                 + "by at most three of its intervals."),
