@@ -10,9 +10,14 @@ all their processes on one core. MailCluster is then restarted node by node and 
 and a single node once. A run takes up to an hour.
 
 CPU times are the medians of the turns, and latencies those of all their clients. A ratio of two hosts is the median of
-their ratios in each round of turns. A restart is compared with the host's median turn.
+their ratios in each round of turns. A restart is compared with the host's median turn. The figures of restarts, also
+the p99, are the medians of the restarts.
 
-The exit code is 1 if a measured client failed, or if an acknowledged message is missing.
+No client runs while the nodes restart, and no row has the CPU time that the other nodes and PostgreSQL then spend on
+moving shards. The clients after a restart are done before the jobs that Node.JobDelay delays begin.
+
+The exit code is 1 if a client failed after the preparation, or if an acknowledged message is missing, doubled, unsigned
+or unchecked.
 
 Each user has an IP address of its own and three small stored messages, and a tenth have a Sieve script. New messages
 come from mailmix.py. The peer stores SHA512-CRYPT hashes, has its auth_cache, and signs only with RSA. An IMAP client
