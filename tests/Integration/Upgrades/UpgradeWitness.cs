@@ -65,7 +65,10 @@ internal sealed class UpgradeWitness(int user) : IDisposable
         node.Admin("import", "mbox", mbox, "--mailbox", "legal@firm.test");
         node.Admin("import", "mbox", mbox, "--mailbox", "other@firm.test");
 
-        Until.True(() => Count("other@firm.test") == 0, "the default has removed the old message");
+        // This asks only for the count, because the message can be removed between STAT and RETR.
+        Until.True(
+            () => Maildrop.Count(node.Pop3, "other@firm.test", CallPlayer.Password) == 0,
+            "the default has removed the old message");
         Assert.Equal(before + 1, Count("legal@firm.test"));
         Assert.Matches("Retention\t3650 days", node.Admin("quota", "show", "legal@firm.test"));
 
