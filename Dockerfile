@@ -1,7 +1,7 @@
 # syntax=docker/dockerfile:1.7
 #
 # Two stages: the SDK builds, the ASP.NET runtime runs. The images may be pinned to a digest without touching this file:
-#   docker build --build-arg RUNTIME_IMAGE=mcr.microsoft.com/dotnet/aspnet:10.0.12-noble@sha256:... -t mailcluster:0.9.0 .
+#   docker build --build-arg RUNTIME_IMAGE=mcr.microsoft.com/dotnet/aspnet:10.0.12-noble@sha256:... -t mailcluster:0.10.0 .
 ARG SDK_IMAGE=mcr.microsoft.com/dotnet/sdk:10.0.401-noble
 ARG RUNTIME_IMAGE=mcr.microsoft.com/dotnet/aspnet:10.0.12-noble
 
@@ -59,7 +59,7 @@ ENV DOTNET_EnableDiagnostics_Debugger=0 \
     MailCluster__Http__Endpoint=0.0.0.0:8080 \
     MailCluster__Log__Format=Json
 
-ARG VERSION=0.9.0
+ARG VERSION=0.10.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="MailCluster" \
       org.opencontainers.image.description="Mail, filters and calendars for many tenants, on one node or a cluster" \

@@ -9,7 +9,7 @@
 name: mailcluster
 
 x-node: &node
-  image: mailcluster:0.9.0
+  image: mailcluster:0.10.0
   pull_policy: never
   restart: unless-stopped
   # One minute longer than Node.DrainTimeout. Docker kills the node after this time.

@@ -58,7 +58,7 @@ spec:
               app.kubernetes.io/name: mailcluster
       containers:
         - name: mailcluster
-          image: mailcluster:0.9.0
+          image: mailcluster:0.10.0
           imagePullPolicy: IfNotPresent
           args: ["serve", "--config", "/etc/mailcluster/mailcluster.json"]
           ports:

@@ -42,7 +42,7 @@ spec:
                     app.kubernetes.io/name: mailcluster
       containers:
         - name: generator
-          image: mailcluster:0.9.0
+          image: mailcluster:0.10.0
           imagePullPolicy: IfNotPresent
           args:
             - load
@@ -85,7 +85,7 @@ spec:
         # Files can be copied only from a running container. This one stays for a day, also if the generator crashes.
         # The merge runs in it.
         - name: results
-          image: mailcluster:0.9.0
+          image: mailcluster:0.10.0
           imagePullPolicy: IfNotPresent
           command: ["sh", "-c", "trap 'exit 0' TERM; sleep 86400 & wait"]
           resources:

@@ -12,7 +12,7 @@ resources:
 images:
   - name: mailcluster
     newName: registry.example.net/mail/mailcluster
-    newTag: 0.9.0
+    newTag: 0.10.0
 configMapGenerator:
   - name: mailcluster-load-scenario
     files:

@@ -7,7 +7,7 @@ resources:
   - ../../base
 images:
   - name: mailcluster
-    newTag: 0.9.0
+    newTag: 0.10.0
 replicas:
   - name: mailcluster
     count: 1

@@ -13,7 +13,7 @@ resources:
 images:
   - name: mailcluster
     newName: registry.example.net/mail/mailcluster
-    newTag: 0.9.0
+    newTag: 0.10.0
 patches:
   - path: statefulset.yaml
   - path: horizontalpodautoscaler.yaml
