@@ -15,11 +15,15 @@ namespace MailCluster.Integration;
 [Trait("Group", "upgrades")]
 public sealed class StoredDataTests
 {
+    /// <summary>The stores of 0.8.0 that 0.9.0 has opened, without finishing that upgrade.</summary>
+    internal const string UnfinishedUpgrade = "0.9.0/unfinished";
+
     private static readonly string Folder = Path.Combine(AppContext.BaseDirectory, "Stored");
 
-    public static TheoryData<string> Versions => ["0.3.0", "0.4.0", "0.6.0", "0.7.0", "0.8.0"];
+    public static TheoryData<string> Versions =>
+        ["0.3.0", "0.4.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0", UnfinishedUpgrade];
 
-    public static TheoryData<string> VersionsWithExports => ["0.6.0", "0.7.0", "0.8.0"];
+    public static TheoryData<string> VersionsWithExports => ["0.6.0", "0.7.0", "0.8.0", "0.9.0"];
 
     [Theory]
     [MemberData(nameof(Versions))]
@@ -67,6 +71,17 @@ public sealed class StoredDataTests
         NodeSettings settings = new(workplace);
         UseObjects(settings);
         AssertWhole(settings, version, "sealed");
+    }
+
+    [Fact]
+    public void The_packs_of_a_released_version_open_whole()
+    {
+        using Workplace workplace = new();
+        Unpack("0.9.0", "packed", workplace.Folder);
+        Assert.NotEmpty(Directory.GetFiles(workplace.File("objects"), "*-pack-*", SearchOption.AllDirectories));
+        NodeSettings settings = new(workplace);
+        UseObjects(settings);
+        AssertWhole(settings, "0.9.0", "packed");
     }
 
     [Fact]

@@ -2,12 +2,14 @@
 """Makes a data set with a built program, so that later versions can be shown to open it whole.
 
   make.py PROGRAM FOLDER       as root; PROGRAM is a built `mailcluster`
+  make.py PROGRAM FOLDER OLD   the same with the previous release OLD, whose upgrade to PROGRAM is left unfinished
   make.py --read POP3 [IMAPS]  what a node has now, as expected.json has it; both are HOST:PORT
 
 Writes FOLDER/sqlite.tar.gz (a data directory), FOLDER/postgres.sql.gz (a dump) and FOLDER/expected.json: what every
 mailbox holds, as POP3 gives it, and one user's IMAP folders. One folder for each format that was ever released;
 docs/upgrading.md lists them. From 0.6.0 on, it also writes FOLDER/sealed.tar.gz (a data directory with its master key
-and its objects) and FOLDER/export.tar.gz (the exports of that store's tenants).
+and its objects) and FOLDER/export.tar.gz (the exports of that store's tenants). From 0.9.0 on, FOLDER/packed.tar.gz
+is like sealed.tar.gz, with the mail in packs.
 """
 import gzip
 import hashlib
@@ -47,8 +49,9 @@ def start(program, work, store):
         "Smtp": {"Bindings": [{"Name": "gateway", "Role": "Gateway", "Endpoint": "127.0.0.1:0", "TarpitInterval": "00:00:00"}]},
         "Pop3": {"Bindings": [{"Name": "pop3", "Endpoint": "127.0.0.1:0"}], "LoginType": "PlainTextLogin"},
         "Http": {"Endpoint": "127.0.0.1:0"},
-        "BackPressure": {"MinFreeDisk": 0, "MaxTurnDelay": "00:00:00", "MaxCommitDelay": "00:00:00"},
-        **store}}
+        "BackPressure": {"MinFreeDisk": 0, "MaxTurnDelay": "00:00:00", "MaxCommitDelay": "00:00:00"}}}
+    for section, settings in store.items():
+        config["MailCluster"].setdefault(section, {}).update(settings)
     if not subprocess.check_output([program, "--version"], text=True).startswith("0.3."):
         config["MailCluster"]["Imap"] = {"Bindings": [{"Name": "imaps", "Endpoint": "127.0.0.1:0", "Tls": "Implicit"}]}
     path = f"{work}/node.json"
@@ -169,10 +172,13 @@ def contents(node):
     return found
 
 
-def play(program, work, store, then=lambda node: None):
-    node = start(program, work, store)
+def play(program, work, store, then=lambda node: None, old=None):
+    node = start(old or program, work, store)
     try:
-        fill(program, node, work)
+        fill(old or program, node, work)
+        if old:
+            stop(node)
+            node = start(program, work, store)
         found = contents(node)
         then(node)
         stop(node)
@@ -181,9 +187,9 @@ def play(program, work, store, then=lambda node: None):
         node["process"].kill()
 
 
-def sqlite(program, folder):
+def sqlite(program, folder, old):
     with tempfile.TemporaryDirectory() as work:
-        found = play(program, work, {})
+        found = play(program, work, {}, old=old)
         with tarfile.open(folder / "sqlite.tar.gz", "w:gz") as archive:
             for name in ("mailcluster.db", "mailcluster.db-wal", "store.position"):
                 if os.path.exists(f"{work}/data/{name}"):
@@ -210,13 +216,36 @@ def sealed(program, folder):
         return found
 
 
+def packed(program: str, folder: pathlib.Path) -> dict:
+    def wait_for_packs(node: dict) -> None:
+        unpacked = """SELECT count(*) FROM message m LEFT JOIN body_tail t ON t.body = m.body
+            WHERE m.removed IS NULL AND coalesce(t.source, m.body) NOT IN (SELECT body FROM packed_body)"""
+        for _ in range(60):
+            if subprocess.check_output(["sqlite3", f"{work}/data/mailcluster.db", unpacked], text=True) == "0\n":
+                return
+            time.sleep(1)
+        raise RuntimeError("The mail was not packed.")
+
+    with tempfile.TemporaryDirectory() as work:
+        os.makedirs(f"{work}/objects")
+        subprocess.run([program, "master-key", "create", f"{work}/master.key"], check=True, stdout=sys.stderr)
+        objects = {"Directory": f"{work}/objects", "PackAfter": "00:00:01"}
+        settings = {"Store": {"MasterKeyFile": f"{work}/master.key", "Objects": objects}, "Node": {"JobDelay": "0s"}}
+        found = play(program, work, settings, wait_for_packs)
+        with tarfile.open(folder / "packed.tar.gz", "w:gz") as archive:
+            for name in ("data/mailcluster.db", "data/mailcluster.db-wal", "data/store.position", "master.key", "objects"):
+                if os.path.exists(f"{work}/{name}"):
+                    archive.add(f"{work}/{name}", name)
+        return found
+
+
 def free_port():
     with socket.socket() as free:
         free.bind(("127.0.0.1", 0))
         return free.getsockname()[1]
 
 
-def postgres(program, folder):
+def postgres(program, folder, old):
     programs = sorted(pathlib.Path("/usr/lib/postgresql").glob("*/bin"))[-1]
     with tempfile.TemporaryDirectory() as work:
         os.chmod(work, 0o755)
@@ -233,7 +262,7 @@ def postgres(program, folder):
             as_server("psql", *to, "-c", "CREATE ROLE mailcluster LOGIN", "-c", "CREATE DATABASE mail OWNER mailcluster")
             found = play(program, work, {
                 "Store": {"Kind": "PostgreSql", "ConnectionString": f"Host=127.0.0.1;Port={port};Database=mail;Username=mailcluster"},
-                "Cluster": {"Endpoint": f"127.0.0.1:{link}"}})
+                "Cluster": {"Endpoint": f"127.0.0.1:{link}"}}, old=old)
             dump = subprocess.run([str(programs / "pg_dump"), *to, "--no-owner", "mail"], check=True, capture_output=True).stdout
             with gzip.GzipFile(folder / "postgres.sql.gz", "wb", mtime=0) as out:
                 out.write(dump)
@@ -248,9 +277,12 @@ def main():
         return
     program, folder = os.path.abspath(sys.argv[1]), pathlib.Path(sys.argv[2])
     folder.mkdir(parents=True, exist_ok=True)
-    expected = {"sqlite": sqlite(program, folder), "postgres": postgres(program, folder)}
-    if "master-key" in subprocess.check_output([program, "--help"], text=True):
+    old = os.path.abspath(sys.argv[3]) if len(sys.argv) > 3 else None
+    expected = {"sqlite": sqlite(program, folder, old), "postgres": postgres(program, folder, old)}
+    if not old and "master-key" in subprocess.check_output([program, "--help"], text=True):
         expected["sealed"] = sealed(program, folder)
+        if "PackAfter" in subprocess.check_output([program, "docs", "configuration"], text=True):
+            expected["packed"] = packed(program, folder)
     (folder / "expected.json").write_text(json.dumps(expected, ensure_ascii=False, indent=1) + "\n")
 
 
