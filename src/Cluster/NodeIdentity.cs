@@ -8,8 +8,8 @@ namespace MailCluster.Cluster;
 /// <param name="Cluster">See <see cref="ClusterTable"/>.</param>
 internal sealed record NodeIdentity(string Cluster, NodePeer Self, string Name)
 {
-    /// <summary>The oldest supported wire version, which is that of 0.8.0.</summary>
-    public int OldestWireVersion { get; init; } = 5;
+    /// <summary>The oldest supported wire version, which is that of 0.9.0.</summary>
+    public int OldestWireVersion { get; init; } = 6;
 
     /// <summary>It increases with every change that a peer on the previous version could not read.</summary>
     public int NewestWireVersion { get; init; } = WireFrames.Version;

@@ -18,8 +18,6 @@ internal static class ManagementServices
         services.AddSingleton(provider => new NodeQuestions(options.Node.Name, provider));
         services.AddKeyedSingleton<INodeAnswerer, OpenSessions>(SessionQuestion.Kind);
         services.AddSingleton<SessionRebalancer>().AddJobs<SessionRebalancer>(static sessions => sessions.CreateJobs());
-        services.AddKeyedSingleton<INodeAnswerer>(
-            SessionRebalancer.Kind, static (provider, _) => provider.GetRequiredService<SessionRebalancer>());
         if (options.Store.Kind == StoreKind.PostgreSql)
         {
             services.AddSingleton<NodeReporter>()

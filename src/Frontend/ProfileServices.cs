@@ -1,7 +1,5 @@
 using System.Diagnostics.Metrics;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Profiles;
-using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Stores;
 
 namespace MailCluster.Frontend;
@@ -20,17 +18,6 @@ internal static class ProfileServices
         return cache;
     }
 
-    private static MailProfiles CreateProfiles(IServiceProvider node)
-    {
-        var cache = node.GetRequiredService<ProfileCache>();
-        var engine = node.GetRequiredService<ISqlEngine>();
-        if (engine is not PostgresSqlEngine shared)
-        {
-            return new(cache, new ProfileStore(engine));
-        }
-
-        var gate = node.GetRequiredService<UpgradeGate>();
-        shared.MayHaveOldNodes = () => !gate.IsOpen;
-        return new(cache, new ProfileStore(engine)) { MayHaveOldNodes = shared.MayHaveOldNodes };
-    }
+    private static MailProfiles CreateProfiles(IServiceProvider node) =>
+        new(node.GetRequiredService<ProfileCache>(), new ProfileStore(node.GetRequiredService<ISqlEngine>()));
 }

@@ -23,7 +23,7 @@ setpriv --reuid 1000000 --regid 1000000 --clear-groups unshare --map-root-user -
   --mount-proc ip link add type veth || skip "the kernel does not allow user namespaces with their own network."
 [ -w "$(findmnt --noheadings --first-only --types cgroup2 --output TARGET)" ] || skip "there is no writable cgroup2."
 command -v micromamba >/dev/null || skip "micromamba is missing."
-read -r _ previous commit _ < <(grep '^build [0-9]' tests/Integration/build-old.sh)
+read -r previous commit < <(tests/Integration/build-old.sh --name)
 git cat-file -e "$commit" || skip "this checkout lacks the previous release."
 
 # A box mounts its own /var and /run, so TMPDIR may not do.

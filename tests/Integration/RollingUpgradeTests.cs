@@ -9,7 +9,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Invariant I17, with the real program of 0.8.0. It needs the history of the repository.</summary>
+/// <summary>Invariant I17, with the real program of 0.9.0. It needs the history of the repository.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "upgrades")]
 public sealed class RollingUpgradeTests
@@ -74,7 +74,8 @@ public sealed class RollingUpgradeTests
 
         // The old node reads these copies, which both nodes have written.
         AssertCopies(cluster[1], 4);
-        Assert.Matches("still run 0.8.0: mx1", AdminCommand.Try(cluster[2], "upgrade", "finish").Output);
+        Assert.Matches("still run 0.9.0: mx1", AdminCommand.Try(cluster[2], "upgrade", "finish").Output);
+        Assert.Matches("runs an earlier version", AdminCommand.Try(cluster[1], "upgrade", "finish").Output);
         await ReplaceAsync(1, Programs.MailCluster);
         UpgradeWitness.SetShorterDefault(cluster[1]);
 

@@ -1,11 +1,21 @@
 #!/usr/bin/env bash
 # Builds the previous release into artifacts/VERSION, once, for the tests of the group "upgrades".
+#
+#   build-old.sh [VERSION]   builds that release instead, to record its calls or its data
+#   build-old.sh --name      prints the version and the commit of the previous release
+#
 # A shallow clone or an export lacks its commit: then nothing is built, and that is no failure.
 # It is kept in the user's cache by its commit, so that other checkouts need not build it again.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 # shellcheck source=build-settings.sh
 source ./build-settings.sh
+
+previous=0.9.0
+declare -A commits=(
+  [0.8.0]=e0c566ef447fcc1fc99dabd0180f2373ea2f56ac
+  [0.9.0]=97ce4139f5ba43eb1b3fb8000dd2f5691d3bb79f
+)
 
 # build VERSION COMMIT [OPTION]...
 build() (
@@ -35,4 +45,12 @@ build() (
   mv "$target.new" "$target"
 )
 
-build 0.8.0 e0c566ef447fcc1fc99dabd0180f2373ea2f56ac -p:PublishReadyToRun=false # it is started too rarely to gain
+version=${1:-$previous}
+if [ "$version" = --name ]; then
+  echo "$previous ${commits[$previous]}"
+elif [ -n "${commits[$version]:-}" ]; then
+  build "$version" "${commits[$version]}" -p:PublishReadyToRun=false # it is started too rarely to gain
+else
+  echo "Unknown release: $version. The known ones are at the top of $0." >&2
+  exit 2
+fi

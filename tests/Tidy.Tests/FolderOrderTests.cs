@@ -13,10 +13,10 @@ public sealed class FolderOrderTests
         Order.SelectMany((folder, index) => Repository.CodeUnder($"src/Frontend/{folder}/")
             .Where(file => Order.Skip(index + 1).Any(later => Uses(file, later)))).Order());
 
-    /// <summary>The two exceptions answer an administrator's requests about sessions.</summary>
+    /// <summary>The exception answers an administrator's requests about sessions.</summary>
     [Fact]
     public void The_mail_listeners_use_no_type_of_Admin() => Assert.Equal(
-        ["src/Frontend/Edge/SessionRebalancer.cs", "src/Frontend/Edge/Sessions/OpenSessions.cs"],
+        ["src/Frontend/Edge/Sessions/OpenSessions.cs"],
         Repository.CodeUnder("src/Frontend/Edge/").Except(Repository.CodeUnder("src/Frontend/Edge/Web/"))
             .Concat(Repository.CodeUnder("src/Frontend/Sasl/"))
             .Where(file => CodeText.Blank(Repository.Read(file)).Split(' ', '.', ';', '(', '<').Contains("Admin"))

@@ -52,8 +52,8 @@ public sealed class AccountDirectory : IDisposable
     /// <summary>If null, all mail for hosted domains is local.</summary>
     internal IDomainRouter? Router { get; init; }
 
-    /// <inheritdoc cref="IDomainRouter.MayQueue"/>
-    internal bool MayQueueHosted => Router is { MayQueue: true };
+    /// <summary>Copies for hosted addresses can wait in the queue only if a router delivers them later.</summary>
+    internal bool MayQueueHosted => Router is not null;
 
     /// <summary>Decides whether mail for a hosted domain is local. Every way of sending asks here.</summary>
     /// <param name="from">The tenant that sends or forwards the mail, or 0 for the host.</param>
@@ -460,8 +460,8 @@ public sealed class AccountDirectory : IDisposable
     }
 
     /// <summary>
-    /// Queues the copy, which then waits like one for a remote target. Until the upgrade is finished, the locked user
-    /// or the postmaster keeps the message instead.
+    /// Queues the copy, which then waits like one for a remote target. Without a router, the locked user or the
+    /// postmaster keeps the message instead.
     /// </summary>
     private async ValueTask HoldBackAsync(
         AliasExpansion expansion, AliasExpansion.Target target, CancellationToken cancellationToken)

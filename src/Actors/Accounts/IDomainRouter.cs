@@ -7,11 +7,6 @@ namespace MailCluster.Actors.Accounts;
 /// <summary>Applies <see cref="RoutingRules"/> with the host's settings and DNS.</summary>
 internal interface IDomainRouter
 {
-    /// <summary>
-    /// Whether copies for hosted addresses may wait in the outbound queue. The previous release would bounce them.
-    /// </summary>
-    bool MayQueue { get; }
-
     /// <summary>Decides for mail from another tenant or from the host.</summary>
     /// <param name="relayClient">The address of a client that may relay, and could be the domain's gateway.</param>
     ValueTask<RoutingReason> DecideAsync(DomainRecord domain, IPAddress? relayClient);

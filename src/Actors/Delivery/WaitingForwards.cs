@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -12,9 +11,7 @@ namespace MailCluster.Actors.Delivery;
 /// are dropped when it goes to the relay host, which applies the user's forwarding itself.
 /// </summary>
 /// <remarks>A waiting row is due at the end of its lifetime, so it does not depend on the other row to end.</remarks>
-/// <param name="gate">The previous release would not make the rows due. It is null outside a node.</param>
-internal sealed class WaitingForwards(
-    ISpoolStore store, SpoolOptions options, TimeProvider time, UpgradeGate? gate = null)
+internal sealed class WaitingForwards(ISpoolStore store, SpoolOptions options, TimeProvider time)
 {
     /// <summary>The trait of a row for which others wait. It is not kept after delivery.</summary>
     public const MessageTraits Awaited = (MessageTraits)16384;
@@ -128,7 +125,7 @@ internal sealed class WaitingForwards(
     private ImmutableArray<SpoolRow> Defer(
         ImmutableArray<SpoolRow> rows, IReadOnlyDictionary<CopyTarget, MailboxId> ways)
     {
-        if (gate is { IsOpen: false } || rows.Length > CopiesMax)
+        if (rows.Length > CopiesMax)
         {
             return rows;
         }

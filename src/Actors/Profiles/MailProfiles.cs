@@ -24,9 +24,6 @@ internal sealed class MailProfiles
     private const int TenantBytes = 64;
     private const int ArchiveBytes = 256;
 
-    /// <summary>A node of version 0.8.0 saves an automatic reply without a notice.</summary>
-    private static readonly TimeSpan LifetimeBesideOldNodes = TimeSpan.FromMinutes(1);
-
     private readonly IProfileStore _store;
 
     public MailProfiles(ProfileCache cache, IProfileStore store)
@@ -38,7 +35,6 @@ internal sealed class MailProfiles
             Read = store.FindProfileAsync,
             DependsOn = AccountProfile.DependenciesOf,
             SizeOf = static (_, profile) => profile?.Size ?? default,
-            LifetimeOf = _ => MayHaveOldNodes() ? LifetimeBesideOldNodes : null,
         };
         Tenants = new(cache, "tenants")
         {
@@ -48,8 +44,6 @@ internal sealed class MailProfiles
                 new(TenantBytes + EntrySize.Of(profile.Sending) + (profile.Archive is null ? 0 : ArchiveBytes)),
         };
     }
-
-    public Func<bool> MayHaveOldNodes { get; init; } = static () => false;
 
     public ProfileCache Cache { get; }
 

@@ -60,10 +60,10 @@ internal sealed class ProfileCache(long bytesMax, TimeSpan lifetime, TimeProvide
 
     public void Register(IProfileTable table) => ImmutableInterlocked.Update(ref _tables, all => all.Add(table));
 
-    /// <param name="ownLifetime">Null for the lifetime of the cache.</param>
-    public long ExpiryOf(TimeSpan? ownLifetime)
+    /// <summary>Returns the timestamp at which an entry that is added now expires.</summary>
+    public long NextExpiry()
     {
-        var ticks = (ownLifetime ?? lifetime).TotalSeconds * time.TimestampFrequency;
+        var ticks = lifetime.TotalSeconds * time.TimestampFrequency;
         return time.GetTimestamp() + (long)Math.Min(ticks, long.MaxValue / 4.0);
     }
 

@@ -45,9 +45,6 @@ internal sealed class ProfileTable<TKey, TValue> : IProfileTable
 
     public required Func<TKey, TValue, EntrySize> SizeOf { get; init; }
 
-    /// <summary>Returns the lifetime of a new entry, or null for that of the cache.</summary>
-    public Func<TValue, TimeSpan?> LifetimeOf { get; init; } = static _ => null;
-
     public long Reads => Volatile.Read(ref _reads);
 
     /// <inheritdoc cref="ProfileCache.Version"/>
@@ -101,7 +98,7 @@ internal sealed class ProfileTable<TKey, TValue> : IProfileTable
         var entry = new Entry(this, key, value)
         {
             Version = version,
-            Expires = _cache.ExpiryOf(LifetimeOf(value)),
+            Expires = _cache.NextExpiry(),
             Bytes = int.CreateSaturating(ProfileEntry.Overhead + size.Bytes),
             Share = size.Share,
         };

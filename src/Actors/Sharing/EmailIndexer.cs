@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Expiry;
 using MailCluster.Actors.Runtime;
@@ -13,7 +12,7 @@ namespace MailCluster.Actors.Sharing;
 /// Brings the JMAP index of a mailbox up to date when a request needs it, in short transactions (decision 89). Any
 /// node may do that. If two write the same step, one of them fails and reads again.
 /// </summary>
-internal sealed class EmailIndexer(IEmailIndexStore store, IThreadKeys threadKeys, FolderUses uses, UpgradeGate upgrade)
+internal sealed class EmailIndexer(IEmailIndexStore store, IThreadKeys threadKeys, FolderUses uses)
 {
     /// <summary>
     /// The index keeps a "gone" row for each copy that was moved or removed. Changes can be calculated across about
@@ -80,7 +79,7 @@ internal sealed class EmailIndexer(IEmailIndexStore store, IThreadKeys threadKey
                 continue;
             }
 
-            var step = new IndexStep(head, index, delta) { AttachesPhotos = upgrade.IsOpen };
+            var step = new IndexStep(head, index, delta);
             await ThreadAsync(reader.Tenant, owner, step);
             index = step.Apply(mayRescan);
             if (!await store.WriteAsync(owner, index, step))

@@ -4,16 +4,13 @@ using MailCluster.Shared.Sieve;
 namespace MailCluster.Actors.Storage;
 
 /// <summary>
-/// Converts notices to and from their form in version 0.8.0, which the public events of the stores have too. That form
-/// is a flag for limits, and names: a domain, a topic that begins with "#", or an empty name for everything.
+/// Converts notices to and from the form that the released public events of the stores have. That form is a flag for
+/// limits, and names: a domain, a topic that begins with "#", or an empty name for everything.
 /// </summary>
 internal static class OldNotices
 {
     private const string Settings = "#settings";
     private const string TenantPrefix = "#tenant:";
-
-    /// <summary>The meaning of the flag, which does not say whose limits have changed.</summary>
-    public static readonly Notice Limits = new(NoticeKind.All, 0, "", Topics.Limits);
 
     public static bool IsTopic(string name) => name is [] or ['#', ..];
 

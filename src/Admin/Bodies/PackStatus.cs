@@ -1,4 +1,3 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Admin.Jobs;
 using MailCluster.Admin.Nodes;
 using MailCluster.Storage.Bodies;
@@ -8,14 +7,16 @@ namespace MailCluster.Admin.Bodies;
 
 /// <summary>Reports the totals of the cluster's packs, and the progress of this node's packing.</summary>
 /// <param name="jobs">Null if this node has no object store.</param>
-internal sealed class PackStatus(BodyStorage storage, UpgradeGate gate, NodeQuestions nodes, PackJobs? jobs = null)
+internal sealed class PackStatus(BodyStorage storage, NodeQuestions nodes, PackJobs? jobs = null)
 {
     public const string Off = "off";
     public const string Paused = "paused";
-    public const string Upgrading = "upgrading";
     public const string Failing = "failing";
     public const string Running = "running";
     public const string Idle = "idle";
+
+    /// <summary>Only a node of 0.9.0 reports this state, until its own upgrade is finished.</summary>
+    public const string Upgrading = "upgrading";
 
     /// <summary>Returns the answering nodes whose settings make them pack mail.</summary>
     public async Task<string[]> ListPackingNodesAsync(CancellationToken cancellationToken)
@@ -42,22 +43,17 @@ internal sealed class PackStatus(BodyStorage storage, UpgradeGate gate, NodeQues
             progress = await rows.PositionAsync("mailbox", mailbox - 1, cancellationToken);
         }
 
-        var state = await FindStateAsync(pass, cancellationToken);
+        var state = StateOf(pass);
         return new(
             state, pass?.Problem, progress, pass?.Completed, totals.Bodies, totals.Packs, totals.Octets,
             totals.LiveOctets);
     }
 
-    private async Task<string> FindStateAsync(PackPassState? pass, CancellationToken cancellationToken)
+    private string StateOf(PackPassState? pass)
     {
         if (storage.Bucket is not { Options.PackAfter.Ticks: > 0 } bucket)
         {
             return Off;
-        }
-
-        if (!await gate.IsOpenAsync(cancellationToken))
-        {
-            return Upgrading;
         }
 
         if (!bucket.State.MayWrite || !storage.Keys.CanSeal)

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Routing;
@@ -15,7 +14,7 @@ namespace MailCluster.Admin.DomainClaims;
 /// then it has no effect on mail or on other tenants, and it does not show whether the name is hosted here.
 /// </summary>
 internal sealed class DomainClaimOperations(
-    CallerDirectory lookup, DomainClaimStore claims, DomainRecords records, DomainRouter router, UpgradeGate gate,
+    CallerDirectory lookup, DomainClaimStore claims, DomainRecords records, DomainRouter router,
     TimeProvider time)
 {
     public static Refusal AtLimit(string tenant) =>
@@ -112,10 +111,9 @@ internal sealed class DomainClaimOperations(
             cancellationToken)).Refusal;
 
     /// <summary>Returns the claim of a tenant that does not exist yet, to be stored with that tenant.</summary>
-    public async Task<Outcome<DomainClaim>> PrepareOrderAsync(
-        Caller caller, string tenantName, string domain, CancellationToken cancellationToken)
+    public Outcome<DomainClaim> PrepareOrder(Caller caller, string tenantName, string domain)
     {
-        var refusal = caller.Require(Permission.ChangeHost) ?? await RequireUpgradeAsync(cancellationToken);
+        var refusal = caller.Require(Permission.ChangeHost);
         return refusal is null ? NewClaim(default, tenantName, domain) : refusal;
     }
 
@@ -126,20 +124,10 @@ internal sealed class DomainClaimOperations(
     private DomainClaim NewClaim(TenantId tenant, string tenantName, string domain) =>
         new(tenant, tenantName, domain, RandomNumberGenerator.GetHexString(32, lowercase: true), time.GetUtcNow());
 
-    /// <summary>Refuses an order with a proof while the previous release, which looks for none, may run.</summary>
-    private async Task<Refusal?> RequireUpgradeAsync(CancellationToken cancellationToken) =>
-        await gate.FindRefusalAsync("An order that requires proof", cancellationToken) is { } early
-            ? Refusal.Upgrading(early) : null;
-
     /// <summary>Refuses an order of the host that no proof could activate.</summary>
     private async Task<Refusal?> RefuseOrderAsync(
         Caller caller, TenantId tenant, string tenantName, string domain, CancellationToken cancellationToken)
     {
-        if (await RequireUpgradeAsync(cancellationToken) is { } early)
-        {
-            return early;
-        }
-
         if (await lookup.RefuseTerminatedAsync(caller, tenantName, domain, cancellationToken) is { } ended)
         {
             return ended;

@@ -90,8 +90,6 @@ internal sealed class DomainOperations(
             return change == DirectoryChange.Conflict ? DomainClaimOperations.AtLimit(tenant) : refusal;
         }
 
-        caller.Warn(!router.WaitsForUpgrade ? null
-            : $"Until the upgrade is finished, other tenants' mail for {domain.Name} stays here, wherever its MX is.");
         await router.RefreshAsync([domain.Name], cancellationToken);
         var view = await directory.FindDomainAsync(domain.Name, cancellationToken) is { } added
             ? await ViewAsync(added, cancellationToken) : new DomainView(domain.Name, tenant);

@@ -32,7 +32,7 @@ internal sealed class CustomerOperations(
         var rows = new CustomerRows(customer.Name, terms.Value, customer.Domain, null, null);
         if (customer is { RequireProof: true, Domain: { } ordered })
         {
-            var order = await claims.PrepareOrderAsync(caller, customer.Name, ordered, cancellationToken);
+            var order = claims.PrepareOrder(caller, customer.Name, ordered);
             if (order.IsRefused)
             {
                 return order.Refusal;

@@ -1,4 +1,3 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
@@ -20,7 +19,7 @@ internal enum QuotaLevel
 
 /// <summary>Manages the storage quota, warning level and retention time of tenants, domains and mailboxes.</summary>
 internal sealed class QuotaOperations(
-    CallerDirectory lookup, IQuotaStore store, PartyLimitStore parties, MailboxQuotas quotas, UpgradeGate upgrade)
+    CallerDirectory lookup, IQuotaStore store, PartyLimitStore parties, MailboxQuotas quotas)
 {
     /// <summary>The title of the refusal that asks for a confirmation.</summary>
     public const string ShorterRetention = "The retention time would be shorter";
@@ -158,7 +157,7 @@ internal sealed class QuotaOperations(
 
         if (caller.IsHost && (asked.Retention is not null || change.ChangesRetention))
         {
-            RetentionWarnings.Warn(caller, await parties.ListOwnAsync(target.Limits, cancellationToken), at, upgrade);
+            RetentionWarnings.Warn(caller, await parties.ListOwnAsync(target.Limits, cancellationToken), at);
         }
         else if (change is { ChangesRetention: true, Days: > 0 and var days }
             && await parties.HasLongerRetentionAsync(target.Name, days, cancellationToken))

@@ -1,4 +1,3 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
@@ -13,17 +12,12 @@ internal static class RetentionWarnings
     public static string Days(PartyValue time) => time.Limit.Value is { } days ? Invariant($"{days} days") : "none";
 
     /// <param name="level">The level of the default.</param>
-    public static void Warn(Caller caller, OwnRetentions own, LimitLevel level, UpgradeGate upgrade)
+    public static void Warn(Caller caller, OwnRetentions own, LimitLevel level)
     {
         if (NamesOf(own.Longer) is [_, ..] longer)
         {
             caller.Warn($"The tenant's longer retention times stay in force for {NameList.Write(longer)}. "
                 + "To shorten them, see \"mailcluster quota enforce\".");
-            if (!upgrade.IsOpen)
-            {
-                caller.Warn("The upgrade is not finished. A node of the previous version keeps this mail too, unless "
-                    + "you set the limits of these domains or mailboxes through it.");
-            }
         }
 
         var below = own.All.Where(row => row.Time.Level != level && row.Enforced.Party == Party.Tenant);

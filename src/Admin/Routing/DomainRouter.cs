@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Net;
 using MailCluster.Actors.Accounts;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
@@ -18,7 +17,7 @@ namespace MailCluster.Admin.Routing;
 /// </summary>
 /// <param name="services">Provides the resolver, which is created at the first lookup.</param>
 internal sealed class DomainRouter(
-    OutboundOptions outbound, UpgradeGate gate, IDirectoryStore directory, RoutingStore store,
+    OutboundOptions outbound, IDirectoryStore directory, RoutingStore store,
     IServiceProvider services, IMeterFactory meters, TimeProvider time) : IDomainRouter
 {
     private const int DomainsMax = 20_000;
@@ -41,11 +40,6 @@ internal sealed class DomainRouter(
 
     private readonly Lock _starting = new();
     private volatile bool _isResolverDown;
-
-    public bool MayQueue => gate.IsOpen;
-
-    /// <summary>True while only the unfinished upgrade keeps domains from following their MX.</summary>
-    public bool WaitsForUpgrade => outbound.IsOn && !gate.IsOpen;
 
     public async ValueTask<RoutingReason> DecideAsync(DomainRecord domain, IPAddress? relayClient)
     {
@@ -98,7 +92,7 @@ internal sealed class DomainRouter(
         mx.Addresses.Contains(client) || TrustedServers.Contains(domain.TrustedServers, client);
 
     private RoutingReason? DecideBySettings(DomainRecord domain) => RoutingRules.DecideBySettings(
-        RoutingRules.IsAuto(domain.Routing, domain.TenantLock), outbound.IsOn, gate.IsOpen);
+        RoutingRules.IsAuto(domain.Routing, domain.TenantLock), outbound.IsOn);
 
     private async Task WaitAsync(Task lookup, TimeSpan limit) =>
         await lookup.WaitAsync(_isResolverDown ? s_waitWithoutResolver : limit, time)

@@ -1,4 +1,3 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
@@ -10,8 +9,7 @@ namespace MailCluster.Admin.Routing;
 
 /// <summary>Shows and sets whether mail from outside a domain's tenant follows the MX.</summary>
 internal sealed class RoutingOperations(
-    CallerDirectory lookup, IDirectoryStore directory, RoutingStore store, DomainRouter router, MxLocator locator,
-    UpgradeGate gate)
+    CallerDirectory lookup, IDirectoryStore directory, RoutingStore store, DomainRouter router, MxLocator locator)
 {
     /// <summary>One page looks up this many domains at the same time.</summary>
     private const int LookupsMax = 50;
@@ -40,11 +38,6 @@ internal sealed class RoutingOperations(
             }
 
             var wanted = routing == RoutingRequest.Auto ? DomainRouting.Auto : DomainRouting.Local;
-            if (wanted == DomainRouting.Auto && await gate.FindRefusalAsync("The routing auto", cancel) is { } early)
-            {
-                return Refusal.Upgrading(early);
-            }
-
             using var audit = caller.Audit("domain.routing", domain).Set("routing", NameOf(domain), routing);
             await store.SetAsync(domain, wanted, cancel);
             await router.RefreshAsync([domain.Name], cancel);

@@ -1,4 +1,3 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Sharing;
@@ -17,7 +16,7 @@ namespace MailCluster.Admin.SharedMailboxes;
 /// <summary>Manages accounts without a password, which their members open with their own.</summary>
 internal sealed class SharedMailboxOperations(
     CallerDirectory lookup, SharedMailboxStore store, IShareStore shares, GrantChanges grants, OpenFolders folders,
-    ReferenceOperations references, UpgradeGate upgrade)
+    ReferenceOperations references)
 {
     /// <summary>Refuses to give a shared mailbox a password of any kind. Returns null for a user.</summary>
     public static Refusal? RefuseCredential(AccountRecord account) => !account.IsShared ? null : Refusal.Conflict(
@@ -162,12 +161,6 @@ internal sealed class SharedMailboxOperations(
         if (RequireLocal(account) is { } refusal)
         {
             return refusal;
-        }
-
-        if (isShared && !await upgrade.IsOpenAsync(cancellationToken))
-        {
-            caller.Warn("The host's upgrade is not finished. The previous version shows this person's private events "
-                + "to members who may write.");
         }
 
         var preview = await references.PreviewAsync(caller, account, isShared, cancellationToken);

@@ -50,7 +50,7 @@ internal sealed record UpgradeView(
 
         if (FinishesInSeconds is not { } seconds)
         {
-            return $"{open} It will not finish by itself. To go back, remove the setting Upgrade.FinishAfter first.";
+            return $"{open} It will not finish by itself.";
         }
 
         var left = TimeSpan.FromSeconds(seconds);

@@ -1,6 +1,4 @@
-using System.Globalization;
 using MailCluster.Actors.Jobs;
-using MailCluster.Admin.Nodes;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Timers;
@@ -15,11 +13,9 @@ namespace MailCluster.Frontend.Edge;
 /// <see cref="SessionBalance"/> asks for. A node that has not reported is left out.
 /// </summary>
 internal sealed class SessionRebalancer(
-    IdleClock clock, NodeQuestions questions, NodeStatus status, MailClusterOptions options,
-    ILogger<SessionRebalancer> log, ClusterNode? cluster = null) : INodeAnswerer
+    IdleClock clock, NodeStatus status, MailClusterOptions options, ILogger<SessionRebalancer> log,
+    ClusterNode? cluster = null)
 {
-    public const string Kind = "session-count";
-
     /// <summary>The intervals between two comparisons while the node closes no sessions.</summary>
     private const int QuietIntervals = 30;
 
@@ -44,21 +40,11 @@ internal sealed class SessionRebalancer(
     /// <summary>Returns the number of sessions, or null if this node should get no more.</summary>
     public int? CountSessions() => status is { Reasons: [], Shortages: [] } ? clock.LongLivedSessions().Count() : null;
 
-    /// <summary>The question is asked only while a node of 0.8.0 runs.</summary>
-    public string Answer(string argument) => CountSessions()?.ToString(CultureInfo.InvariantCulture) ?? "";
-
     private async Task<Dictionary<string, int>> CountOthersAsync(CancellationToken cancellationToken)
     {
         var nodes = await cluster!.Mail.Reports.ListOthersAsync(cancellationToken);
-        if (!nodes.Any(static node => node.IsOld))
-        {
-            return nodes.Where(static node => node is { State: NodeState.Up, Report.Sessions: not null })
-                .ToDictionary(static node => node.Name, static node => node.Report!.Sessions!.Value);
-        }
-
-        var asked = await questions.AskAsync(Kind, "imap", cancellationToken);
-        return asked.Answers.Where(answer => answer.Node != options.Node.Name && answer.Text.Length > 0).ToDictionary(
-            static answer => answer.Node, static answer => int.Parse(answer.Text, CultureInfo.InvariantCulture));
+        return nodes.Where(static node => node is { State: NodeState.Up, Report.Sessions: not null })
+            .ToDictionary(static node => node.Name, static node => node.Report!.Sessions!.Value);
     }
 
     private async Task<JobStep> RunAsync(CancellationToken cancellationToken)

@@ -8,6 +8,5 @@ internal static class UpgradeOptions
     public static UpgradeSettings Read(OptionReader reader) => new(
         reader.Duration("FinishAfter", UpgradeSettings.Default.FinishAfter, TimeSpan.Zero, TimeSpan.FromDays(365),
             "An upgrade finishes by itself after this running time with only new nodes. You cannot go back to the "
-            + "previous version afterwards. With 0, only `mailcluster upgrade finish` finishes it. Version 0.8.0 "
-            + "refuses this section, so keep it out of the configuration of old nodes."));
+            + "previous version afterwards. With 0, only `mailcluster upgrade finish` finishes it."));
 }

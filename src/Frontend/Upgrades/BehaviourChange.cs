@@ -49,13 +49,13 @@ internal sealed record BehaviourChange(
             "mx-elsewhere", Release.V080,
             "The MX of these domains is elsewhere. Unlike new domains, they still get the mail of other tenants here, "
             + "unless their tenant is locked or terminated.",
-            "Run \"mailcluster domain follow-mx\" when the upgrade is finished.",
+            "Run \"mailcluster domain follow-mx\" after the upgrade.",
             static accounts => accounts.ListDomainsElsewhereAsync(areLocked: false)),
         new(
             "locked-domain-follows-mx", Release.V080,
             "Mail from other tenants and from the host begins to follow the MX of these domains, which is elsewhere, "
             + "because their tenant is locked or terminated.",
-            "To keep that mail here, run \"mailcluster domain routing DOMAIN local\" before you finish the upgrade.",
+            "To keep that mail here, run \"mailcluster domain routing DOMAIN local\" with version 0.9.0 or later.",
             static accounts => accounts.ListDomainsElsewhereAsync(areLocked: true)),
         new(
             "locked-forwards-wait", Release.V080,

@@ -1,4 +1,3 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Expiry;
 using MailCluster.Jmap.Blobs;
 using MailCluster.Jmap.Core;
@@ -9,7 +8,7 @@ using MailCluster.Shared.Mailboxes.Emails;
 namespace MailCluster.Jmap.Emails;
 
 /// <summary>Email/get (RFC 8621 §4.2) and Email/parse (§4.9).</summary>
-internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs, FolderUses uses, UpgradeGate upgrade)
+internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs, FolderUses uses)
     : JmapFeature
 {
     /// <summary>A client's first screen fetches all Emails of the listed threads (RFC 8621 §4.10).</summary>
@@ -101,7 +100,7 @@ internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs, Fol
                 && await EmailContent.ReadAsync(open(), outline) is { Header.Length: > 2 } content)
             {
                 parsed[id] = await projection.BuildAsync(
-                    id, content, upgrade.IsOpen, name => name == "size" ? blob.Size : null);
+                    id, content, attachesPhotos: true, name => name == "size" ? blob.Size : null);
             }
             else
             {

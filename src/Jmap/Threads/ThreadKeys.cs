@@ -81,7 +81,7 @@ internal sealed class ThreadKeys(MessageSearch search, MessageCache cache, IMail
         string?[] ids =
             [own, .. MessageOrder.MessageIds(text.FirstRaw("In-Reply-To")).Take(4), .. references.Reverse()];
 
-        // The links that 0.8.0 has stored, and those that it looks for, have the prefixes of other languages.
+        // The links that 0.8.0 has stored have the prefixes of other languages.
         string[] subjects = [letters, ThreadSubject.WithoutPrefixes(letters)];
         return
         [

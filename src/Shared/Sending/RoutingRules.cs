@@ -29,7 +29,6 @@ internal enum RoutingReason
     Inside,
     SetLocal,
     NoRemoteMail,
-    Upgrading,
     FromGateway,
     MxHere,
     MxUnreachable,
@@ -46,19 +45,14 @@ internal static class RoutingRules
         routing == DomainRouting.Auto || (routing == DomainRouting.Unset && tenantLock != HostLock.None);
 
     /// <summary>Returns null if DNS decides.</summary>
-    public static RoutingReason? DecideBySettings(bool isAuto, bool sendsRemoteMail, bool isUpgraded)
+    public static RoutingReason? DecideBySettings(bool isAuto, bool sendsRemoteMail)
     {
         if (!isAuto)
         {
             return RoutingReason.SetLocal;
         }
 
-        if (!sendsRemoteMail)
-        {
-            return RoutingReason.NoRemoteMail;
-        }
-
-        return isUpgraded ? null : RoutingReason.Upgrading;
+        return sendsRemoteMail ? null : RoutingReason.NoRemoteMail;
     }
 
     public static RoutingReason DecideByDns(MxLocation found, MxLocation lastKnown, bool resolverWorks) =>
@@ -80,7 +74,6 @@ internal static class RoutingRules
         RoutingReason.Inside => "the sender is in the same tenant",
         RoutingReason.SetLocal => "the domain's routing is local",
         RoutingReason.NoRemoteMail => "this host sends no remote mail",
-        RoutingReason.Upgrading => "the upgrade of this host is not finished",
         RoutingReason.FromGateway => "the domain's own gateway has passed it on",
         RoutingReason.MxHere => "the domain's MX leads to this host",
         RoutingReason.MxUnreachable => "the domain's other mail servers cannot be reached",

@@ -1,5 +1,4 @@
 using System.Globalization;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Expiry;
 using MailCluster.Actors.Jobs;
 using MailCluster.Shared.Mailboxes;
@@ -11,8 +10,7 @@ namespace MailCluster.Storage.Expiry;
 /// treat a missing entry like one that was never written, so their results stay the same.
 /// </summary>
 internal sealed class CacheExpiry(
-    ISqlEngine engine, ICacheEviction textIndex, ExpiryAge age, UpgradeGate upgrade, ExpiryMetrics metrics,
-    TimeProvider time)
+    ISqlEngine engine, ICacheEviction textIndex, ExpiryAge age, ExpiryMetrics metrics, TimeProvider time)
 {
     private const int WritesPerBatch = 32;
 
@@ -27,8 +25,6 @@ internal sealed class CacheExpiry(
         SELECT mailbox, id, $3, $4 FROM folder WHERE mailbox = $1 AND id = $2 ON CONFLICT DO NOTHING
         """;
 
-    private static readonly TimeSpan UpgradeCheckInterval = TimeSpan.FromMinutes(1);
-
     /// <summary>With this pause, a pass checks at most about 2,500 folders a second.</summary>
     private static readonly TimeSpan PagePause = TimeSpan.FromMilliseconds(100);
 
@@ -40,12 +36,6 @@ internal sealed class CacheExpiry(
     /// <param name="position">The mailbox and the folder after which the batch starts, separated by a space.</param>
     public async Task<JobStep> ExpireBatchAsync(string position, CancellationToken cancellationToken)
     {
-        // The previous release does not record which folders it uses.
-        if (!await upgrade.IsOpenAsync(cancellationToken).ConfigureAwait(false))
-        {
-            return JobStep.DoneFor(UpgradeCheckInterval);
-        }
-
         var now = time.GetUtcNow();
         var cutoff = age.CutoffAt(now);
         var page = await engine.ReadAsync(

@@ -1,11 +1,10 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Expiry;
 using MailCluster.Actors.Jobs;
 
 namespace MailCluster.Storage.Expiry;
 
 /// <summary>Stores the uses of folders that this node has collected.</summary>
-internal sealed class FolderUseWriter(ISqlEngine engine, FolderUses uses, ExpiryAge age, UpgradeGate upgrade)
+internal sealed class FolderUseWriter(ISqlEngine engine, FolderUses uses, ExpiryAge age)
 {
     private const int UsesPerBatch = 500;
 
@@ -33,9 +32,7 @@ internal sealed class FolderUseWriter(ISqlEngine engine, FolderUses uses, Expiry
     public async Task<JobStep> SaveBatchAsync(CancellationToken cancellationToken)
     {
         var batch = uses.ListUnsaved(UsesPerBatch);
-
-        // The previous release records no uses. A row from before the end of the upgrade could be far too old.
-        if (batch.Length > 0 && await upgrade.IsOpenAsync(cancellationToken).ConfigureAwait(false))
+        if (batch.Length > 0)
         {
             // Rows are written in a fixed order, so nodes that write the same rows cannot deadlock.
             var rows = batch.OrderBy(static use => (use.Key.Mailbox, use.Key.Folder, use.Key.Kind))

@@ -23,7 +23,6 @@ internal sealed class PackJobs
     private static readonly TimeSpan CollectingMax = TimeSpan.FromDays(30);
 
     private readonly BodyStorage _storage;
-    private readonly UpgradeGate _gate;
     private readonly IShardHomes? _owners;
     private readonly TimeProvider _time;
     private readonly PackPass _packing;
@@ -31,10 +30,9 @@ internal sealed class PackJobs
 
     /// <param name="storage">It must have a bucket.</param>
     /// <param name="owners">Null on a single node.</param>
-    public PackJobs(BodyStorage storage, UpgradeGate gate, TimeProvider time, IShardHomes? owners = null)
+    public PackJobs(BodyStorage storage, TimeProvider time, IShardHomes? owners = null)
     {
         _storage = storage;
-        _gate = gate;
         _owners = owners;
         _time = time;
         var writer = new PackWriter(Engine, storage.Bucket!.Objects, storage.Keys, NewName, PackLimits.Default, time);
@@ -75,12 +73,6 @@ internal sealed class PackJobs
 
     private async Task<JobStep> StepAsync(PackPass pass, CancellationToken cancellationToken)
     {
-        // The previous release cannot read a packed body (I17).
-        if (!await _gate.IsOpenAsync(cancellationToken).ConfigureAwait(false))
-        {
-            return JobStep.DoneFor(TimeSpan.FromMinutes(1));
-        }
-
         try
         {
             return await pass.StepAsync(cancellationToken).ConfigureAwait(false);

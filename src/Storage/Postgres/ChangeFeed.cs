@@ -65,8 +65,8 @@ internal sealed class ChangeFeed : IAsyncDisposable
     public void Take(DatabaseSource source) => Volatile.Write(ref _source, source);
 
     /// <summary>Notifies the other nodes. Call it inside the transaction that makes the change.</summary>
-    public ValueTask<int> NotifyAsync(ISqlSession session, ImmutableArray<Notice> notices, bool alsoOld) =>
-        NoticeChannels.SendAsync(session, _sender, notices, alsoOld);
+    public ValueTask<int> NotifyAsync(ISqlSession session, ImmutableArray<Notice> notices) =>
+        NoticeChannel.SendAsync(session, _sender, notices);
 
     public ValueTask<int> SendQuestionAsync(
         NpgsqlConnection connection, string text, CancellationToken cancellationToken) =>
@@ -156,7 +156,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
         {
             connection.Notification += (_, notification) => OnNotification(notification.Channel, notification.Payload);
             _ = await Sql.RunAsync(
-                connection, $"{NoticeChannels.Listen}; LISTEN {QuestionsChannel}",
+                connection, $"{NoticeChannel.Listen}; LISTEN {QuestionsChannel}",
                 _stop.Token).ConfigureAwait(false);
             return connection;
         }
@@ -269,7 +269,7 @@ internal sealed class ChangeFeed : IAsyncDisposable
     {
         if (channel != QuestionsChannel)
         {
-            Raise(NoticeChannels.Read(channel, payload, _sender));
+            Raise(NoticeChannel.Read(payload, _sender));
         }
         else if (payload.Split(' ', 2) is [var sender, var text] && sender != _self)
         {

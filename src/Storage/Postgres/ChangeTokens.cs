@@ -9,7 +9,7 @@ namespace MailCluster.Storage.Postgres;
 /// </summary>
 internal sealed class ChangeTokens(int node)
 {
-    /// <summary>Commit queues use lower lanes. Version 0.8.0 counts these rows like those of retired queues.</summary>
+    /// <summary>Commit queues use lower lanes.</summary>
     public const int FirstLane = 1000;
 
     /// <summary>

@@ -155,6 +155,11 @@ internal sealed class PostgresMigrator(
             await CheckUpgradeAsync(session, schema).ConfigureAwait(false);
         }
 
+        if (schema.HasEarlierUpgrade)
+        {
+            await EarlierUpgrade.FinishAsync(session, schema, now).ConfigureAwait(false);
+        }
+
         foreach (var script in scripts.Where(script => !script.IsOnline && script.Version > schema.Applied))
         {
             await ExecuteAsync(connection, script.Text, cancellationToken).ConfigureAwait(false);
@@ -164,6 +169,11 @@ internal sealed class PostgresMigrator(
         await ExecuteAsync(connection, SchemaState.CreatePendingTable, cancellationToken).ConfigureAwait(false);
         _ = await DomainFolds.RenewAsync(session).ConfigureAwait(false);
         await transaction.CommitAsync(cancellationToken).ConfigureAwait(false);
+        if (schema.HasEarlierUpgrade)
+        {
+            EarlierUpgrade.Log(log, schema);
+        }
+
         return schema;
     }
 
@@ -183,6 +193,11 @@ internal sealed class PostgresMigrator(
         {
             // No node can join between the check and a blocking migration.
             _ = await session.RunAsync("LOCK TABLE node IN EXCLUSIVE MODE").ConfigureAwait(false);
+        }
+
+        if (schema.HasEarlierUpgrade)
+        {
+            await EarlierUpgrade.LockOldNodesAsync(session).ConfigureAwait(false);
         }
 
         if (await ListTooOldNodesAsync(session, schema).ConfigureAwait(false) is [_, ..] names)

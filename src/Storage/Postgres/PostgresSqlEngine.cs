@@ -30,9 +30,6 @@ internal sealed class PostgresSqlEngine(
 
     public required SecretProtector Secrets { get; init; }
 
-    /// <summary>While this returns true, notices are also sent in the form of version 0.8.0.</summary>
-    public Func<bool> MayHaveOldNodes { get; set; } = static () => true;
-
     /// <summary>The tokens that the caller's next write raises, or null if it is only bookkeeping.</summary>
     private ChangeTokens? CallerTokens => Bookkeeping.IsActive && !AuditScope.IsPending ? null : tokens;
 
@@ -146,7 +143,7 @@ internal sealed class PostgresSqlEngine(
                     var done = await write(session).ConfigureAwait(false);
                     if (!done.Notices.IsEmpty)
                     {
-                        _ = await feed.NotifyAsync(session, done.Notices, MayHaveOldNodes()).ConfigureAwait(false);
+                        _ = await feed.NotifyAsync(session, done.Notices).ConfigureAwait(false);
                         await _notifying.EnterAsync(feed, stop).ConfigureAwait(false);
                         isNotifying = true;
                     }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Reflection;
 using MailCluster.Storage.Upgrades;
+using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Sqlite;
 
@@ -12,7 +13,9 @@ internal static class Migrator
     /// <param name="last">The version at which to stop.</param>
     /// <returns>The number of scripts applied.</returns>
     /// <exception cref="StoreOpenException">The schema is newer than this program.</exception>
-    public static int Run(Database database, DateTimeOffset now, MigrationGuard? guard = null, int last = int.MaxValue)
+    public static int Run(
+        Database database, DateTimeOffset now, MigrationGuard? guard = null, ILogger? log = null,
+        int last = int.MaxValue)
     {
         var scripts = Scripts().FindAll(script => script.Version <= last);
         database.Execute("BEGIN IMMEDIATE");
@@ -38,6 +41,11 @@ internal static class Migrator
                 SqliteSqlEngine.Complete(guard(session, schema));
             }
 
+            if (schema.HasEarlierUpgrade)
+            {
+                SqliteSqlEngine.Complete(EarlierUpgrade.FinishAsync(session, schema, now));
+            }
+
             database.Execute(SchemaState.CreatePendingTable);
             var applied = 0;
             foreach (var (version, name, sql) in scripts)
@@ -57,6 +65,11 @@ internal static class Migrator
 
             _ = SqliteSqlEngine.Completed(DomainFolds.RenewAsync(session));
             database.Execute("COMMIT");
+            if (schema.HasEarlierUpgrade && log is not null)
+            {
+                EarlierUpgrade.Log(log, schema);
+            }
+
             return applied;
         }
         catch (Exception)

@@ -219,7 +219,7 @@ public sealed class SqliteMailStore : IMailStore
         {
             database = StoreFile.Open(
                 directory.DatabasePath, options, options.WriterCacheKibibytes, create: true);
-            var applied = Migrator.Run(database, time.GetUtcNow(), options.BeforeMigration);
+            var applied = Migrator.Run(database, time.GetUtcNow(), options.BeforeMigration, log);
             var (file, history) = Check(database, directory, log);
             database.Execute("BEGIN IMMEDIATE");
             var first = new FirstIds(

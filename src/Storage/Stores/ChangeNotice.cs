@@ -35,7 +35,7 @@ internal readonly struct ChangeNotice
     public static ChangeNotice OfMember(TenantId tenant, string localPart, string domain) =>
         OfAddress($"{localPart}@{domain}", Topics.Directory | Topics.Limits).And(OfGroups(tenant, domain));
 
-    /// <param name="domain">Any domain of the tenant, by which version 0.8.0 finds it, or empty.</param>
+    /// <param name="domain">Any domain of the tenant, by which the public events name it, or empty.</param>
     public static ChangeNotice OfGroups(TenantId tenant, string domain) =>
         new(NoticeKind.Tenant, tenant.Value, domain, Topics.Groups);
 

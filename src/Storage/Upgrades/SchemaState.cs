@@ -17,10 +17,15 @@ internal readonly record struct SchemaState(bool IsSqlite, long Required, long A
         + "applied bigint NOT NULL)";
 
     /// <summary>True if the previous release can start on the store after this version has migrated it.</summary>
-    public bool HasWayBack => Required == Release.Previous.SchemaOf(IsSqlite);
+    public bool HasWayBack => Required <= PreviousSchema && Applied >= PreviousSchema;
+
+    /// <summary>True if an earlier version has left its own upgrade unfinished. The next start finishes it.</summary>
+    public bool HasEarlierUpgrade => Required < PreviousSchema && Applied > Required;
 
     /// <summary>The table in which further migrations are recorded.</summary>
     public string RecordTable => HasWayBack ? "schema_pending" : "schema_version";
+
+    private int PreviousSchema => Release.Previous.SchemaOf(IsSqlite);
 
     public static async ValueTask<SchemaState> ReadAsync(ISqlSession session, bool isSqlite)
     {

@@ -20,7 +20,8 @@ internal sealed class UpgradeStore(ISqlEngine engine, bool isSqlite)
     /// <summary>A longer time between two counts means that no node ran, or that a clock was set.</summary>
     private static readonly TimeSpan GapMax = TimeSpan.FromMinutes(3);
 
-    private static readonly StoreValue NextBodyId = new("next_body_id");
+    /// <summary>Each release needs a name of its own, because the previous one notes its leases too.</summary>
+    private static readonly StoreValue NextBodyId = new($"next_body_id_after_{Release.Previous.Name}");
 
     /// <summary>
     /// Resets the clock if another program has leased ids since this version last did. SQLite has no table of nodes,
@@ -34,6 +35,20 @@ internal sealed class UpgradeStore(ISqlEngine engine, bool isSqlite)
         }
 
         await NextBodyId.WriteAsync(session, first + IdBlocks.Size).ConfigureAwait(false);
+    }
+
+    /// <summary>Every join locks this row too, so no old node joins between a check and its commit.</summary>
+    public static async ValueTask LockJoinsAsync(ISqlSession session) =>
+        _ = await session.NumberAsync("SELECT version FROM cluster_version FOR UPDATE").ConfigureAwait(false);
+
+    /// <summary>Requires the pending migrations up to this one, so that older programs refuse the store.</summary>
+    public static async ValueTask RequirePendingAsync(ISqlSession session, long last)
+    {
+        _ = await session.RunAsync(
+            "INSERT INTO schema_version SELECT version, name, applied FROM schema_pending WHERE version <= $1", last)
+            .ConfigureAwait(false);
+        _ = await session.RunAsync("DELETE FROM schema_pending WHERE version <= $1", last).ConfigureAwait(false);
+        _ = await session.RunAsync(ResetClock).ConfigureAwait(false);
     }
 
     public ValueTask<UpgradeState> ReadAsync(CancellationToken cancellationToken) =>
@@ -96,8 +111,7 @@ internal sealed class UpgradeStore(ISqlEngine engine, bool isSqlite)
     {
         if (!isSqlite)
         {
-            // Every join locks this row too, so no old node joins between the check and the commit.
-            _ = await session.NumberAsync("SELECT version FROM cluster_version FOR UPDATE").ConfigureAwait(false);
+            await LockJoinsAsync(session).ConfigureAwait(false);
         }
 
         var state = await ReadAsync(session).ConfigureAwait(false);
@@ -107,11 +121,7 @@ internal sealed class UpgradeStore(ISqlEngine engine, bool isSqlite)
         }
 
         var newest = isSqlite ? Migrator.NewestVersion : PostgresMigrator.NewestVersion;
-        _ = await session.RunAsync(
-            "INSERT INTO schema_version SELECT version, name, applied FROM schema_pending WHERE version <= $1", newest)
-            .ConfigureAwait(false);
-        _ = await session.RunAsync("DELETE FROM schema_pending WHERE version <= $1", newest).ConfigureAwait(false);
-        _ = await session.RunAsync(ResetClock).ConfigureAwait(false);
+        await RequirePendingAsync(session, newest).ConfigureAwait(false);
         return UpgradeState.Finished;
     }
 }

@@ -216,25 +216,42 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
         // This is what the previous version writes when it joins or rejoins.
         var late = await Assert.ThrowsAsync<StoreUnavailableException>(
             () => Connect().JoinAsync(new("old", "old:7000", "0", 2), s_lease, s_none));
-        Assert.Contains("needs MailCluster 0.9 or newer", late.Message, StringComparison.Ordinal);
+        Assert.Contains("needs MailCluster 0.10 or newer", late.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task A_node_of_0_7_beside_nodes_of_0_8_blocks_the_migration_and_cannot_renew_after_it()
+    public async Task A_node_of_0_8_beside_nodes_of_0_9_blocks_the_migration_and_cannot_renew_after_it()
     {
-        await _engine.RewindAsync("upgrade");
-        var old = await _engine.JoinAsync("old", wireVersion: 4);
-        await _engine.JoinAsync("newer", wireVersion: 5);
+        await RewindToUnfinishedUpgradeAsync();
+        var old = await _engine.JoinAsync("old", wireVersion: 5);
+        await _engine.JoinAsync("newer", wireVersion: 6);
 
         var refused = await Assert.ThrowsAsync<OldNodesException>(OpenAsync);
-        Assert.Contains(": old (test). This version needs 0.8.0", refused.Message, StringComparison.Ordinal);
-        Assert.Equal(0L, await _engine.ExecuteAsync("SELECT count(*) FROM schema_pending"));
+        Assert.Contains(": old (test). This version needs 0.9.0", refused.Message, StringComparison.Ordinal);
+        Assert.Equal(100, await _engine.ExecuteAsync("SELECT max(version) FROM schema_pending"));
+        Assert.Equal(88, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
 
         await ExpireAsync(old);
         await OpenAsync();
         var store = Connect();
         var late = await Assert.ThrowsAsync<StoreUnavailableException>(() => store.RenewAsync(old, s_lease, s_none));
-        Assert.Contains("needs MailCluster 0.8 or newer", late.Message, StringComparison.Ordinal);
+        Assert.Contains("needs MailCluster 0.9 or newer", late.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_finish_of_an_earlier_upgrade_waits_for_a_renewal_of_0_8_and_then_sees_that_node()
+    {
+        await RewindToUnfinishedUpgradeAsync();
+        await ExpireAsync(await _engine.JoinAsync("old", wireVersion: 5));
+        await using var renewal =
+            await HeldLock.TakeAsync(_engine, "UPDATE node SET lease_until = now() + interval '1 hour'");
+
+        var opening = OpenAsync();
+        await renewal.WaitUntilBlockingAsync(opening);
+        await renewal.CommitAsync();
+
+        await Assert.ThrowsAsync<OldNodesException>(() => opening);
+        Assert.Equal(88, await _engine.ExecuteAsync("SELECT max(version) FROM schema_version"));
     }
 
     [Fact]
@@ -559,4 +576,14 @@ public sealed class PostgresClusterStoreTests : IAsyncLifetime
 
     private async Task<PostgresDatabase> OpenAsync() => await PostgresDatabase.OpenAsync(
         await _engine.ConnectionAsync(), TimeProvider.System, NullLoggerFactory.Instance, s_none);
+
+    /// <summary>Leaves the store as 0.9.0 does while nodes of 0.8.0 may still run.</summary>
+    private async Task RewindToUnfinishedUpgradeAsync()
+    {
+        await _engine.RewindAsync("after_0_9");
+        await _engine.ExecuteAsync("""
+            INSERT INTO schema_pending SELECT * FROM schema_version WHERE version > 88;
+            DELETE FROM schema_version WHERE version > 88
+            """);
+    }
 }

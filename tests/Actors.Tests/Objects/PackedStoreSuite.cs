@@ -23,8 +23,6 @@ public abstract class PackedStoreSuite(SealingEngine sealing) : StoreSuite(seali
 
     protected SealingEngine Sealing => sealing;
 
-    protected bool IsUpgradeFinished { get; set; } = true;
-
     private protected BodyStorage Storage => sealing.Storage;
 
     private protected IObjectStore Objects => Storage.Bucket!.Objects;
@@ -97,7 +95,7 @@ public abstract class PackedStoreSuite(SealingEngine sealing) : StoreSuite(seali
     }
 
     private protected Job CreateJob(string name) =>
-        new PackJobs(Storage, new UpgradeGate(_ => new(IsUpgradeFinished)), Time).CreateJobs()
+        new PackJobs(Storage, Time).CreateJobs()
             .Single(job => job.Name == name);
 
     private protected Task PackAsync() => JobPasses.FinishAsync(CreateJob("mail-packing").Batch, Token);

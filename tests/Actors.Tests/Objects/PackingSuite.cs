@@ -88,21 +88,6 @@ public abstract class PackingSuite(SealingEngine sealing) : PackedStoreSuite(sea
     }
 
     [Fact]
-    public async Task Nothing_is_packed_before_the_upgrade_is_finished()
-    {
-        await RestartAsync();
-        await DeliverAsync(1);
-        IsUpgradeFinished = false;
-
-        await AgeAndPackAsync();
-        Assert.Empty(await ListAsync());
-
-        IsUpgradeFinished = true;
-        await PackAsync();
-        Assert.Single(await ListAsync());
-    }
-
-    [Fact]
     public async Task A_small_pack_is_continued_and_a_full_one_is_not()
     {
         await RestartAsync();

@@ -27,21 +27,24 @@ public sealed class NoticeFormatTests
     }
 
     [Theory]
-    [InlineData("directory", "old a.test", "2 1 0 a.test")]
-    [InlineData("directory", "old#tenant:7 ", "3 1 7 ")]
-    [InlineData("directory", "old#settings ", "0 128 0 ")]
-    [InlineData("directory", "old ", "0 1 0 ")]
-    [InlineData("directory", "old 7.2.sieve.invalid", "1 32 7 ")]
-    [InlineData("directory", "old 7.push.invalid", "1 64 7 ")]
-    [InlineData("directory", "old 7.1.sieve.invalid", "3 32 7 ")]
-    [InlineData("directory", "old 0.0.sieve.invalid", "5 32 0 ")]
-    [InlineData("quota", "old ", "0 2 0 ")]
-    [InlineData("directory", "+#tenant:7 ", "")]
-    [InlineData("notices", "self 3 1 7 ", "")]
-    [InlineData("notices", "later 6 1 7 ", "0 3 0 ")]
-    [InlineData("notices", "later 3 256 7 ", "0 3 0 ")]
-    public void Notifications_of_other_versions_are_understood(string channel, string payload, string line) =>
-        Assert.Equal<Notice>(NoticeText.Parse(line), NoticeChannels.Read($"mailcluster_{channel}", payload, "self"));
+    [InlineData("a.test", "2 1 0 a.test")]
+    [InlineData("#tenant:7", "3 1 7 ")]
+    [InlineData("#settings", "0 128 0 ")]
+    [InlineData("", "0 1 0 ")]
+    [InlineData("7.2.sieve.invalid", "1 32 7 ")]
+    [InlineData("7.push.invalid", "1 64 7 ")]
+    [InlineData("7.1.sieve.invalid", "3 32 7 ")]
+    [InlineData("0.0.sieve.invalid", "5 32 0 ")]
+    public void The_names_of_the_public_events_are_understood(string name, string line) =>
+        Assert.Equal(Assert.Single(NoticeText.Parse(line)), OldNotices.Parse(name));
+
+    [Theory]
+    [InlineData("other 3 1 7 ", "3 1 7 ")]
+    [InlineData("self 3 1 7 ", "")]
+    [InlineData("later 6 1 7 ", "0 3 0 ")]
+    [InlineData("later 3 256 7 ", "0 3 0 ")]
+    public void Notifications_of_other_nodes_and_versions_are_understood(string payload, string line) =>
+        Assert.Equal<Notice>(NoticeText.Parse(line), NoticeChannel.Read(payload, "self"));
 
     [Fact]
     public void Long_addresses_are_split_into_payloads_that_PostgreSQL_accepts()

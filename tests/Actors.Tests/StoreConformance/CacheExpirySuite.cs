@@ -1,4 +1,3 @@
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Expiry;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
@@ -22,7 +21,6 @@ public abstract class CacheExpirySuite(IStoreEngine engine) : StoreSuite(engine)
 
     private MessageNumber _number;
     private uint _uid;
-    private bool _isUpgraded = true;
 
     private FolderUses Uses => field ??= new(new(Age), Time);
 
@@ -131,21 +129,6 @@ public abstract class CacheExpirySuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
-    public async Task Nothing_is_recorded_or_expires_before_the_upgrade_is_finished()
-    {
-        var alice = await Store.AddUserAsync();
-        var bodies = await DeliverAsync(alice, 1);
-        _isUpgraded = false;
-        await UseAsync(alice, FolderId.Inbox, CacheKind.Headers, CacheKind.Text);
-        await AgeAsync();
-        Assert.Empty(await Engine.QueryAsync("SELECT 'record' FROM folder_use"));
-
-        _isUpgraded = true;
-        await ExpireAsync();
-        Assert.Equal((1, 1), await CountAsync(alice, bodies));
-    }
-
-    [Fact]
     public async Task A_pass_reaches_all_folders_and_deletes_the_records_of_deleted_ones()
     {
         var alice = await Store.AddUserAsync();
@@ -227,7 +210,7 @@ public abstract class CacheExpirySuite(IStoreEngine engine) : StoreSuite(engine)
         await SaveUsesAsync();
         using var meters = new QuietMeters();
         ICacheEviction text = Engine is PostgresEngine ? new PostgresTextEviction(Time) : new SqliteTextEviction();
-        var expiry = new CacheExpiry(Store.SqlEngine(), text, new(Age), NewGate(), new(meters), Time);
+        var expiry = new CacheExpiry(Store.SqlEngine(), text, new(Age), new(meters), Time);
         for (var step = JobStep.More(); step.IsMore;)
         {
             step = await expiry.ExpireBatchAsync(step.Position, Token);
@@ -255,10 +238,8 @@ public abstract class CacheExpirySuite(IStoreEngine engine) : StoreSuite(engine)
             mailbox, [.. bodies.Select(body => new IndexedText(body, TextTerms.Of(["hello"])))], Token));
     }
 
-    private UpgradeGate NewGate() => new(_ => new(_isUpgraded));
-
     private Task<JobStep> SaveUsesAsync() =>
-        new FolderUseWriter(Store.SqlEngine(), Uses, new(Age), NewGate()).SaveBatchAsync(Token);
+        new FolderUseWriter(Store.SqlEngine(), Uses, new(Age)).SaveBatchAsync(Token);
 
     /// <summary>Each use comes from another node, because the test's clock does not move a node's timestamps.</summary>
     private async Task UseAsync(MailboxId mailbox, FolderId folder, params CacheKind[] kinds)
@@ -269,7 +250,7 @@ public abstract class CacheExpirySuite(IStoreEngine engine) : StoreSuite(engine)
             uses.Note(kind, mailbox, [new(folder, default, [])]);
         }
 
-        await new FolderUseWriter(Store.SqlEngine(), uses, new(Age), NewGate()).SaveBatchAsync(Token);
+        await new FolderUseWriter(Store.SqlEngine(), uses, new(Age)).SaveBatchAsync(Token);
     }
 
     private async Task<FolderCacheKey[]> ListDueAsync()

@@ -26,5 +26,7 @@ internal sealed class HeldLock(PostgresEngine engine, NpgsqlConnection connectio
         }
     }
 
+    public async Task CommitAsync() => await Sql.RunAsync(connection, "COMMIT", default);
+
     public ValueTask DisposeAsync() => connection.DisposeAsync();
 }

@@ -11,7 +11,7 @@ public sealed class SqliteUpgradeTests() : UpgradeSuite(new SqliteEngine())
     [Fact]
     public async Task Pending_migrations_of_a_later_version_are_ignored_and_stay_pending()
     {
-        await MigrateFromAsync("upgrade");
+        await MigrateFromAsync(FirstNewMigration);
         await Engine.QueryAsync("INSERT INTO schema_pending VALUES (9999, 'later', 0)");
         await CrashAsync();
         await Upgrade.FinishAsync(TimeSpan.Zero, Token);
@@ -21,7 +21,10 @@ public sealed class SqliteUpgradeTests() : UpgradeSuite(new SqliteEngine())
 
     protected override async Task RunOldReleaseAsync()
     {
+        // Version 0.9.0 notes its lease of ids under this name.
         await Engine.QueryAsync("UPDATE id_block SET next = next + 1048576");
+        await Engine.QueryAsync(
+            "REPLACE INTO store_value SELECT 'next_body_id', next FROM id_block WHERE kind = 'body'");
         await CrashAsync();
     }
 }
@@ -33,7 +36,7 @@ public sealed class PostgresUpgradeTests() : UpgradeSuite(new PostgresEngine())
     [Fact]
     public async Task An_old_member_stops_the_clock_and_the_finish_and_cannot_return_afterwards()
     {
-        await MigrateFromAsync("upgrade");
+        await MigrateFromAsync(FirstNewMigration);
         await Postgres.JoinAsync("old", Release.Previous.WireVersion);
         await Postgres.ExecuteAsync("UPDATE node SET lease_until = now() WHERE name = 'old'");
 
@@ -44,13 +47,13 @@ public sealed class PostgresUpgradeTests() : UpgradeSuite(new PostgresEngine())
         await Postgres.ExecuteAsync("UPDATE node SET state = 3 WHERE name = 'old'");
         Assert.True((await Upgrade.FinishAsync(TimeSpan.Zero, Token)).IsFinished);
         var refusal = await Assert.ThrowsAsync<PostgresException>(RunOldReleaseAsync);
-        Assert.Contains("needs MailCluster 0.9 or newer", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("needs MailCluster 0.10 or newer", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task The_finish_waits_for_a_join_and_then_sees_the_old_node()
     {
-        await MigrateFromAsync("upgrade");
+        await MigrateFromAsync(FirstNewMigration);
         await using var joining = await HeldLock.TakeAsync(Postgres, "SELECT FROM cluster_version FOR UPDATE");
 
         var finishing = Upgrade.FinishAsync(TimeSpan.Zero, Token);
@@ -71,13 +74,16 @@ public sealed class PostgresUpgradeTests() : UpgradeSuite(new PostgresEngine())
 /// <summary>The stored state of an upgrade. RollingUpgradeTests runs the real previous release.</summary>
 public abstract class UpgradeSuite(IStoreEngine engine) : StoreSuite(engine)
 {
+    /// <summary>The first migration after the previous release.</summary>
+    protected const string FirstNewMigration = "after_0_9";
+
     private protected UpgradeStore Upgrade => new(Store.SqlEngine(), Engine is SqliteEngine);
 
     [Fact]
     public async Task A_new_store_and_one_from_before_the_previous_release_are_finished()
     {
         Assert.True((await Upgrade.ReadAsync(Token)).IsFinished);
-        await MigrateFromAsync("persons");
+        await MigrateFromAsync("upgrade");
         Assert.True((await Upgrade.ReadAsync(Token)).IsFinished);
     }
 
@@ -85,7 +91,7 @@ public abstract class UpgradeSuite(IStoreEngine engine) : StoreSuite(engine)
     public async Task The_gate_and_the_schema_number_change_only_with_the_finish()
     {
         var current = await ReadSchemaAsync();
-        await MigrateFromAsync("upgrade");
+        await MigrateFromAsync(FirstNewMigration);
         var gate = new UpgradeGate(async cancel => (await Upgrade.ReadAsync(cancel)).IsFinished);
 
         Assert.Equal(current with { Required = Release.Previous.SchemaOf(current.IsSqlite) }, await ReadSchemaAsync());
@@ -100,7 +106,7 @@ public abstract class UpgradeSuite(IStoreEngine engine) : StoreSuite(engine)
     [Fact]
     public async Task The_clock_counts_only_the_running_time_since_the_old_release_last_ran()
     {
-        await MigrateFromAsync("upgrade");
+        await MigrateFromAsync(FirstNewMigration);
         Assert.Equal(2, await CountAsync(0, 1, 1, 0, 2));
 
         await CrashAsync();

@@ -58,10 +58,6 @@ public sealed class PostgresNodeReportTests : IAsyncLifetime
         Assert.Equal(0, await CountAsync(
             () => CountedNode.UntilAsync(async () => (await rebalancing.Batch("", Token)).IsMore)));
         await _clients[0].ReadAsync("* BYE Moving idle sessions");
-
-        await _first.SqlAsync("DROP TRIGGER check_old_node ON node");
-        await _first.SqlAsync("UPDATE node SET wire_version = 5, reported_by = NULL WHERE name = 'c'");
-        Assert.Equal(3, await CountAsync(() => rebalancing.Batch("", Token)));
     }
 
     [Fact]

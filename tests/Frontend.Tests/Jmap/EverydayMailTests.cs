@@ -1,7 +1,4 @@
 using System.Text.Json.Nodes;
-using MailCluster.Actors.Expiry;
-using MailCluster.Actors.Sharing;
-using MailCluster.Shared.Sasl;
 using Xunit;
 using static MailCluster.Frontend.Tests.Jmap.Content.ContentCalls;
 using static MailCluster.Frontend.Tests.Jmap.IndexedMailbox;
@@ -61,16 +58,17 @@ public sealed class EverydayMailTests(SqliteIndexNode node)
     }
 
     [Fact]
-    public async Task An_Email_that_was_indexed_before_the_upgrade_was_finished_keeps_its_parts()
+    public async Task An_Email_that_version_0_8_has_indexed_keeps_its_parts()
     {
         using var box = await AddAsync(node);
         var message = Multipart("mixed", "\nLook", Photo).ReplaceLineEndings("\r\n");
         var old = await box.AppendAsync(message);
-        var store = node.Service<IEmailIndexStore>();
-        var user = new SaslIdentity(new(box.Number), default, box.Ann.Address);
-        var head = (await store.ReadAsync(user.Account, user.Mailbox))!.Head;
-        await new EmailIndexer(store, node.Service<IThreadKeys>(), node.Service<FolderUses>(), new(_ => new(false)))
-            .UpdateAsync(user, user.Mailbox, head, TestContext.Current.CancellationToken);
+        await box.CountAsync("inbox");
+
+        // Version 0.8.0 did not set the bit that makes photos attachments.
+        const long PhotosBit = 1 << 30;
+        await node.SqlAsync(
+            "UPDATE email_row SET flags = flags - $2 WHERE mailbox = $1 RETURNING ''", box.Number, PhotosBit);
         var later = await box.AppendAsync(message);
 
         foreach (var command in (string[])["NOOP", "STORE 1:2 +FLAGS (\\Seen)", "COPY 1:2 Sent", "MOVE 1:2 Trash"])

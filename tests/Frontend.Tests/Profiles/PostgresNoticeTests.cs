@@ -3,7 +3,6 @@ using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Tests.Admin;
 using MailCluster.Frontend.Tests.RoundTrips;
-using MailCluster.Storage.Notices;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Sharing;
 using Microsoft.Extensions.DependencyInjection;
@@ -145,23 +144,6 @@ public sealed partial class PostgresNoticeTests(TwoWarmNodes nodes) : IClassFixt
         var world = await nodes.AddTenantAsync();
         await AssertNoticedAsync(world, () => nodes.SendAsync(RowOf("DELETE users/{address}"), world));
         Assert.Empty(await nodes.Warm.ListReadsAsync(() => nodes.Warm.UseDomainAsync(world.Fill("{domain}"))));
-    }
-
-    [Fact]
-    public async Task After_the_upgrade_no_old_notice_is_sent()
-    {
-        await using var listener = new NpgsqlConnection(nodes.Changing.Settings["Store:ConnectionString"]);
-        List<string> channels = [];
-        listener.Notification += (_, notification) => channels.Add(notification.Channel);
-        await listener.OpenAsync(Token);
-        await using var listen = new NpgsqlCommand(NoticeChannels.Listen, listener);
-        await listen.ExecuteNonQueryAsync(Token);
-
-        await nodes.AddTenantAsync();
-        await listener.WaitAsync(Token);
-        await listener.WaitAsync(Token);
-
-        Assert.Equal(["mailcluster_notices"], channels.Distinct());
     }
 
     private static void AssertNone(List<string> faults) => Assert.True(faults.Count == 0, string.Join('\n', faults));

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Objects;
 
-/// <summary>Moves the mail that the real program of 0.8.0 has stored to an S3 server and back, under load.</summary>
+/// <summary>Moves the mail that the previous release has stored to an S3 server and back, under load.</summary>
 [Collection(nameof(Serial))]
 [Trait("Group", "upgrades")]
 [Trait("Tier", "drill")]

@@ -1,42 +1,37 @@
 using MailCluster.Integration.Support;
+using MailCluster.Integration.Upgrades;
+using MailCluster.Storage.Upgrades;
 using Xunit;
 
 namespace MailCluster.Integration.Objects;
 
-/// <summary>The previous release cannot read a packed body, so nothing is packed while it can run (I17).</summary>
-[Trait("Group", "objects")]
+/// <summary>The previous release reads packs, so packing goes on during an upgrade (I17).</summary>
+[Trait("Group", "upgrades")]
 public sealed class PackUpgradeTests
 {
     [Fact]
-    public void The_mail_of_the_previous_release_is_packed_only_after_the_upgrade_is_finished()
+    public void Mail_is_packed_before_the_upgrade_is_finished_and_the_previous_release_reads_it()
     {
+        Assert.SkipUnless(File.Exists(Programs.Previous), "tests/Integration/build-old.sh builds the previous release");
         using PackingNode host = new();
-        StoredDataTests.Unpack("0.8.0", "sealed", host.Workplace.Folder);
+        StoredDataTests.Unpack(Release.Previous.Name, "sealed", host.Workplace.Folder);
         host.Settings.SeedUsers = 0;
         host.Start();
-        host.Node.Admin("store", "claim", "--force");
         string before = Read(host.Node);
+        host.Node.Admin("store", "claim", "--force");
 
-        Until.True(
-            () => host.Node.Admin("jobs").Split('\n').Any(IsIdlePackingJob), "the packing job has run",
-            state: () => host.Node.Admin("jobs"));
-        Assert.Equal("upgrading", host.Status.GetProperty("state").GetString());
-        Assert.Contains("upgrade finish", host.Node.Admin("store", "status"), StringComparison.Ordinal);
-        Assert.Empty(host.PackFiles);
-
-        host.Node.Admin("upgrade", "finish");
         const string Unpacked = """
             SELECT count(*) FROM message m LEFT JOIN body_tail t ON t.body = m.body
-            WHERE coalesce(t.source, m.body) NOT IN (SELECT body FROM packed_body)
+            WHERE m.removed IS NULL AND coalesce(t.source, m.body) NOT IN (SELECT body FROM packed_body)
             """;
-        Until.True(() => host.Query(Unpacked) == "0", "all mail is packed", state: () => host.Node.Log);
-
+        Until.True(() => host.Query(Unpacked) == "0", "all mail is packed", state: () => host.Node.Admin("jobs"));
         Assert.NotEmpty(host.PackFiles);
+        Assert.False(UpgradeWitness.IsFinished(host.Node));
+
+        host.Settings.Program = Programs.Previous;
+        host.Restart();
         Assert.Equal(before, Read(host.Node));
     }
-
-    private static bool IsIdlePackingJob(string line) =>
-        line.Contains("mail-packing", StringComparison.Ordinal) && line.Contains("idle", StringComparison.Ordinal);
 
     /// <summary>Reads all mail with Python's poplib and imaplib.</summary>
     private static string Read(Node node)

@@ -25,10 +25,10 @@ internal sealed class WireFrames(EntityRelay relay, string cluster, ISourceRefSe
 {
     /// <summary>
     /// The wire version that this program speaks. Version 4 adds delivery fields and write keys. Version 5 renews
-    /// subscriptions together, and shows that the node reads the sent counts of overlapping commits. Version 6 shows
-    /// that the node may stay when the upgrade from 0.8.0 is finished.
+    /// subscriptions together, and shows that the node reads the sent counts of overlapping commits. Versions 6 and 7
+    /// change no frame. They show that the node may stay when the upgrade to 0.9.0 or 0.10.0 is finished.
     /// </summary>
-    public const int Version = 6;
+    public const int Version = 7;
 
     private readonly uint _cluster =
         BinaryPrimitives.ReadUInt32LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(cluster)));

@@ -88,9 +88,6 @@ internal sealed class IndexStep
         Know(delta.Related);
     }
 
-    /// <summary>The value of <see cref="IndexedRow.AttachesPhotos"/> for Emails that are new to the index.</summary>
-    public bool AttachesPhotos { get; init; }
-
     /// <summary>The messages that must be passed to <see cref="Thread"/>.</summary>
     public IEnumerable<FolderMessage> Unthreaded =>
         UnthreadedRows.Select(static row => row.Message).DistinctBy(static message => message.Body);
@@ -262,7 +259,7 @@ internal sealed class IndexStep
             number, found.Folder, message.Uid, message.Body, _threads[message.Body], message.InternalDate,
             message.Flags, Created: now, Changed: now, Gone: 0)
         {
-            AttachesPhotos = _attachesPhotos.GetValueOrDefault(message.Body, AttachesPhotos),
+            AttachesPhotos = _attachesPhotos.GetValueOrDefault(message.Body, true),
         };
         WriteLive(added);
     }

@@ -8,15 +8,12 @@ namespace MailCluster.Storage.Postgres.Cluster;
 /// <param name="PoolsDigest">Identifies the addresses that the node has tried. Null if it sends no mail.</param>
 internal sealed record NodeReport(int? Sessions, string SourceAddresses, string? PoolsDigest);
 
-/// <param name="IsOld">The node runs a release that writes no reports, so it must be asked.</param>
 /// <param name="Report">Null until this incarnation has written one.</param>
-internal sealed record ReportedNode(string Name, NodePeer Peer, NodeState State, bool IsOld, NodeReport? Report);
+internal sealed record ReportedNode(string Name, NodePeer Peer, NodeState State, NodeReport? Report);
 
 /// <summary>Keeps in each node's lease row what the others need to know regularly (decision 51).</summary>
 internal sealed class NodeReports(ReadPool pool, Func<NodePeer> self)
 {
-    private const int FirstWireVersion = 6;
-
     /// <summary>
     /// It must not delay a renewal, so it is a single statement that does not wait for the disk; see
     /// <see cref="ClusterSql.CommitAtOnce"/>. The CASE keeps a long list from being stored again.
@@ -61,14 +58,12 @@ internal sealed class NodeReports(ReadPool pool, Func<NodePeer> self)
         var id = fields.Number("id");
         var incarnation = fields.Number("incarnation");
         var state = fields.Number("state");
-        var wireVersion = fields.Number("wire_version");
         var hasReport = fields.Flag("(reported_by = incarnation)::integer");
         var sessions = fields.NumberOrNull("sessions");
         var addresses = fields.Text("source_addresses");
         var digest = fields.TextOrNull("pools_digest");
         return row => new(
             name(row), new(new((int)id(row)), new(incarnation(row))), (NodeState)state(row),
-            IsOld: wireVersion(row) < FirstWireVersion,
             hasReport(row) ? new((int?)sessions(row), addresses(row), digest(row)) : null);
     }
 }

@@ -24,7 +24,7 @@ internal sealed class LessonStore(ISqlEngine engine)
     /// <summary>The number of lessons of each <see cref="LessonKind"/> that are kept.</summary>
     public const int LessonsMax = 8000;
 
-    /// <summary>The stage of a retraction until its sender is read. Version 0.8.0 ignores such a row.</summary>
+    /// <summary>The stage of a retraction until its sender is read.</summary>
     public const string RetractionStage = "3";
 
     /// <summary>A user's further lessons of one kind are ignored once this many have been given in 24 hours.</summary>
