@@ -14,6 +14,8 @@ public sealed record LoadedConfiguration(
     ImmutableArray<string> DefaultsNotInForce)
 {
     internal ConfigurationValues Values { get; init; } = ConfigurationValues.None;
+
+    internal ImmutableArray<GivenSetting> Given { get; init; } = [];
 }
 
 /// <summary>
@@ -108,6 +110,7 @@ public static class ConfigurationLoader
             [.. Frontend.Options.NotInForce.Keys.Select(entry => entry.Key).Where(key => !given.Contains(key))])
         {
             Values = ConfigurationValues.Of(node),
+            Given = [.. reading.Given],
         };
     }
 
@@ -205,8 +208,10 @@ public static class ConfigurationLoader
     private static IEnumerable<(string Path, string Waits)> Unbuilt(OptionReading reading, StoreKind store)
     {
         var seen = new HashSet<string>();
-        foreach (var (definition, path) in reading.Given)
+        foreach (var (definition, node) in reading.Given)
         {
+            var path = node.Path;
+
             // Report only the outermost path: for a list, the list itself and not each element.
             if (NotInForce.Find(definition, store) is { } entry && seen.Add(path) && !Covers(path))
             {

@@ -233,7 +233,7 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
 
         if (Find(key) is { } given)
         {
-            reading.Given.Add((Definition(key), given.Path));
+            reading.Given.Add(new(Definition(key), given));
         }
     }
 
@@ -291,7 +291,7 @@ internal sealed class OptionReader(OptionNode? node, string path, string definit
         var values = ImmutableArray.CreateBuilder<T>(given.Children.Count);
         foreach (var item in Ordered(given, "a list in square brackets"))
         {
-            reading.Given.Add(($"{Definition(key)}[]", item.Path));
+            reading.Given.Add(new($"{Definition(key)}[]", item));
             if (Trimmed(item.Value) is { } text && item.Children.Count == 0 && parse(text, out var value))
             {
                 values.Add(value);

@@ -15,6 +15,8 @@ internal sealed class OptionReading(bool describes)
 
     public List<OptionDefinition> Definitions { get; } = [];
 
-    /// <summary>Every key and list element that is set, with the key of its definition.</summary>
-    public List<(string Definition, string Path)> Given { get; } = [];
+    public List<GivenSetting> Given { get; } = [];
 }
+
+/// <summary>A key or list element that is set, with the key of its definition.</summary>
+internal sealed record GivenSetting(string Definition, OptionNode Node);

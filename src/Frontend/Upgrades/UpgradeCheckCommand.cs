@@ -3,7 +3,6 @@ using System.Diagnostics.Metrics;
 using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Upgrades;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Certificates;
 using MailCluster.Storage;
@@ -67,7 +66,7 @@ internal sealed class UpgradeCheckCommand(bool isNewNode, TimeProvider time, Can
             var loaded = ConfigurationLoader.Load(file, dataDirectory);
             _report.Warnings.AddRange(loaded.Advice);
             await using var store = await OpenAsync(loaded.Options);
-            await CheckStoreAsync(store, loaded.Options);
+            await CheckStoreAsync(store, loaded);
         }
         catch (ConfigurationFaultException invalid)
         {
@@ -95,8 +94,9 @@ internal sealed class UpgradeCheckCommand(bool isNewNode, TimeProvider time, Can
             options.Store.ConnectionString, options.Node.Name, directory, time, cancellationToken);
     }
 
-    private async Task CheckStoreAsync(StoreInspection store, MailClusterOptions options)
+    private async Task CheckStoreAsync(StoreInspection store, LoadedConfiguration configuration)
     {
+        var options = configuration.Options;
         if (store.Version == 0 && isNewNode)
         {
             await CheckStartAsync(store, new StartCheck(options, time));
@@ -115,12 +115,7 @@ internal sealed class UpgradeCheckCommand(bool isNewNode, TimeProvider time, Can
 
         _report.Store = store.Description;
         _report.Migrations = store.NewestVersion - store.Version;
-        _report.CanGoBackTo = store.Schema.HasWayBack ? Release.Previous.Name : null;
-        if (store.Schema.HasWayBack && options.Upgrade != UpgradeSettings.Default)
-        {
-            _report.Warnings.Add($"{Release.Previous.Name} refuses the section Upgrade. Remove it before you go back.");
-        }
-
+        CheckWayBack(store.Schema, configuration);
         await CheckStartAsync(store, new StartCheck(options, time));
         var tooOld = await store.ReadAsync(
             session => PostgresMigrator.ListTooOldNodesAsync(session, store.Schema), cancellationToken);
@@ -140,6 +135,26 @@ internal sealed class UpgradeCheckCommand(bool isNewNode, TimeProvider time, Can
         {
             _report.Changes = await FindChangesAsync(store, options);
         }
+    }
+
+    private void CheckWayBack(SchemaState schema, LoadedConfiguration configuration)
+    {
+        if (schema.HasEarlierUpgrade)
+        {
+            _report.FinishesUpgradeTo = EarlierUpgrade.TargetOf(schema);
+            _report.Warnings.Add(
+                $"The upgrade to {_report.FinishesUpgradeTo} is not finished. The first start of {_report.Version} "
+                + $"finishes it, and you cannot go back to {EarlierUpgrade.SourceOf(schema)} afterwards.");
+        }
+
+        if (!schema.HasWayBack)
+        {
+            return;
+        }
+
+        _report.CanGoBackTo = Release.Previous.Name;
+        _report.RefusedSettings = [.. ReleasedSettings.LoadPrevious().FindRefused(configuration)];
+        _report.Warnings.AddRange(_report.RefusedSettings.Select(static refused => refused.Describe(Release.Previous)));
     }
 
     /// <summary>The ports are checked only for a new node, because an old one would hold them.</summary>

@@ -24,6 +24,12 @@ internal sealed class UpgradeReport
     /// <summary>Null if there is no way back.</summary>
     public string? CanGoBackTo { get; set; }
 
+    /// <summary>The settings with which that version would not start. Null if there is no way back.</summary>
+    public List<RefusedSetting>? RefusedSettings { get; set; }
+
+    /// <summary>The earlier version whose upgrade the first start finishes, or null.</summary>
+    public string? FinishesUpgradeTo { get; set; }
+
     /// <summary>The reasons why a node of this version would not start.</summary>
     public List<string> Problems { get; } = [];
 
@@ -37,9 +43,7 @@ internal sealed class UpgradeReport
         if (Store is not null)
         {
             terminal.Line(Invariant($"Store: {Store}; migrations to apply: {Migrations}"));
-            terminal.Line(CanGoBackTo is null
-                ? "Way back: none, except by restoring a backup"
-                : $"Way back: {CanGoBackTo} starts on this store until the upgrade is finished");
+            terminal.Line($"Way back: {DescribeWayBack()}");
         }
 
         if (Changes is [])
@@ -50,6 +54,17 @@ internal sealed class UpgradeReport
         Changes?.ForEach(change => Print(terminal, change));
         Warnings.ForEach(warning => terminal.Line($"Warning: {warning}"));
         Problems.ForEach(problem => terminal.Line($"Error: {problem}"));
+    }
+
+    private string DescribeWayBack()
+    {
+        if (CanGoBackTo is null)
+        {
+            return "none, except by restoring a backup";
+        }
+
+        var wayBack = $"{CanGoBackTo} starts on this store until the upgrade is finished";
+        return RefusedSettings is [_, ..] ? $"{wayBack}, but not with this configuration" : wayBack;
     }
 
     private static void Print(Terminal terminal, AffectedReport change)

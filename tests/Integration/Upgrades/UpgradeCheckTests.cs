@@ -2,8 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
-using MailCluster.Testing;
-using Npgsql;
 using Xunit;
 
 namespace MailCluster.Integration.Upgrades;
@@ -30,21 +28,20 @@ public sealed class UpgradeCheckTests : IDisposable
         {Conversion("alice")}
         """;
 
-    private readonly Workplace _workplace = new();
-    private NodeSettings _settings = null!;
+    private readonly ReleasedStore _store = new();
 
-    public void Dispose() => _workplace.Dispose();
+    public void Dispose() => _store.Dispose();
 
     [Theory]
     [InlineData("sqlite")]
     [InlineData("postgres")]
     public async Task The_check_names_the_accounts_that_the_rules_after_0_7_concern(string store)
     {
-        await LoadAsync("0.7.0", store);
-        Sql(Accounts);
-        string schema = Sql("SELECT max(version) FROM schema_version");
+        await _store.LoadAsync("0.7.0", store);
+        _store.Sql(Accounts);
+        string schema = _store.Sql("SELECT max(version) FROM schema_version");
 
-        JsonNode report = Check(exitCode: 0);
+        JsonNode report = _store.Check(exitCode: 0);
 
         Assert.Null(report["canGoBackTo"]);
         Assert.Equal(
@@ -54,7 +51,7 @@ public sealed class UpgradeCheckTests : IDisposable
                 "administrator-locked carol", "team-events-shown bob@example.test",
             ],
             Changes(report));
-        Assert.Equal(schema, Sql("SELECT max(version) FROM schema_version"));
+        Assert.Equal(schema, _store.Sql("SELECT max(version) FROM schema_version"));
     }
 
     [Theory]
@@ -62,72 +59,82 @@ public sealed class UpgradeCheckTests : IDisposable
     [InlineData("0.6.0", "sqlite")]
     public async Task The_check_reads_a_store_from_before_the_features(string version, string store)
     {
-        await LoadAsync(version, store);
-        Assert.Empty(Changes(Check(exitCode: 0)));
+        await _store.LoadAsync(version, store);
+        Assert.Empty(Changes(_store.Check(exitCode: 0)));
     }
 
     [Theory]
     [InlineData("sqlite")]
     [InlineData("postgres")]
-    public async Task An_upgrade_from_0_8_notes_conversions_shows_its_state_and_finishes_by_itself(string store)
+    public async Task An_upgrade_from_0_8_notes_conversions_and_has_no_way_back(string store)
     {
-        const string Personal = "SELECT count(*) FROM account WHERE was_personal = 1";
-        await LoadAsync("0.8.0", store);
-        Sql(Accounts);
-        JsonNode report = Check(exitCode: 0);
-        Assert.Equal("0.8.0", (string?)report["canGoBackTo"]);
+        await _store.LoadAsync("0.8.0", store);
+        _store.Sql(Accounts);
+        JsonNode report = _store.Check(exitCode: 0);
+        Assert.Null(report["canGoBackTo"]);
         Assert.Equal(["personal-events-hidden alice@example.test"], Changes(report));
 
-        using OtherHosts hosts = new();
-        hosts.Connect(_settings);
-        _settings.Root["Upgrade"] = new JsonObject { ["FinishAfter"] = "00:00:00" };
-        using (Node node = Node.Start(_settings))
-        {
-            Assert.Equal("1", Sql(Personal));
-            Sql(Conversion("bob"));
-            Assert.Equal("2", Sql(Personal));
+        using Node node = Node.Start(_store.Settings);
 
-            Sql($"UPDATE upgrade_clock SET running = {TimeSpan.FromDays(7).TotalMilliseconds}, counted = 0");
+        Assert.Equal("1", _store.Sql("SELECT count(*) FROM account WHERE was_personal = 1"));
+        Assert.True(UpgradeWitness.IsFinished(node));
+    }
+
+    [Theory]
+    [InlineData("sqlite")]
+    [InlineData("postgres")]
+    public async Task An_upgrade_from_the_previous_release_shows_its_state_and_finishes_by_itself(string store)
+    {
+        await _store.LoadAsync("0.9.0", store);
+        _store.Settings.Root["Upgrade"] = new JsonObject { ["FinishAfter"] = "00:00:00" };
+        JsonNode report = _store.Check(exitCode: 0);
+        Assert.Equal("0.9.0", (string?)report["canGoBackTo"]);
+        Assert.Null(report["finishesUpgradeTo"]);
+        Assert.Empty(report["refusedSettings"]!.AsArray());
+        Assert.Empty(Changes(report));
+
+        using OtherHosts hosts = new();
+        hosts.Connect(_store.Settings);
+        using (Node node = Node.Start(_store.Settings))
+        {
+            _store.Sql($"UPDATE upgrade_clock SET running = {TimeSpan.FromDays(7).TotalMilliseconds}, counted = 0");
             node.Admin("tenant", "rename", "books", "wakes the job");
-            Until.True(() => Sql("SELECT counted FROM upgrade_clock") != "0", "the job has run");
-            Assert.Matches("go back to 0.8.0. It will not finish", AdminCommand.Try(node, "doctor", "--json").Output);
+            Until.True(() => _store.Sql("SELECT counted FROM upgrade_clock") != "0", "the job has run");
+            Assert.Matches("go back to 0.9.0. It will not finish", AdminCommand.Try(node, "doctor", "--json").Output);
             Assert.Matches("(?m)^mailcluster_upgrade_unfinished 1", Tool.Run("curl", "-s", $"{node.Http}metrics"));
             Assert.Equal(0, node.Stop());
         }
 
-        _settings.Root.Remove("Upgrade");
-        using Node again = Node.Start(_settings);
+        _store.Settings.Root.Remove("Upgrade");
+        using Node again = Node.Start(_store.Settings);
         Until.True(() => UpgradeWitness.IsFinished(again), "the upgrade has finished by itself");
-        Assert.Equal("upgrade-finish", Sql("SELECT actor FROM audit WHERE action = 'upgrade.finish'"));
+        Assert.Equal("upgrade-finish", _store.Sql("SELECT actor FROM audit WHERE action = 'upgrade.finish'"));
     }
 
     [Theory]
     [InlineData("sqlite")]
     [InlineData("postgres")]
-    public async Task A_domain_whose_mx_is_elsewhere_is_listed_and_can_be_switched_after_the_finish(string store)
+    public async Task A_domain_whose_mx_is_elsewhere_is_listed_and_can_be_switched_before_the_finish(string store)
     {
-        await LoadAsync("0.8.0", store);
+        await _store.LoadAsync(StoredDataTests.UnfinishedUpgrade, store);
         using OtherHosts hosts = new();
-        hosts.Connect(_settings);
+        hosts.Connect(_store.Settings);
         hosts.AddHost("example.test");
-        Assert.Equal(["mx-elsewhere example.test"], Changes(Check(exitCode: 0)));
-        Sql("INSERT INTO tenant_lock (tenant, message) SELECT tenant, '' FROM domain WHERE name = 'example.test'");
+        Assert.Equal(["mx-elsewhere example.test"], Changes(_store.Check(exitCode: 0)));
+        _store.Sql("INSERT INTO tenant_lock (tenant, message) SELECT tenant, '' FROM domain WHERE name = 'example.test'");
         Assert.Matches(
             "^locked-domain-follows-mx example.test,locked-forwards-wait ",
-            string.Join(',', Changes(Check(exitCode: 0))));
-        Sql("DELETE FROM tenant_lock");
+            string.Join(',', Changes(_store.Check(exitCode: 0))));
+        _store.Sql("DELETE FROM tenant_lock");
 
-        using Node node = Node.Start(_settings);
+        using Node node = Node.Start(_store.Settings);
 
         Assert.Matches("domain follow-mx", AdminCommand.Try(node, "doctor", "--json").Output);
-        Assert.NotEqual(0, AdminCommand.Try(node, "domain", "follow-mx").ExitCode);
-        string[] order = ["domain", "add", "next.test", "--tenant", "books", "--require-proof"];
-        Assert.NotEqual(0, AdminCommand.Try(node, order).ExitCode);
-        node.Admin("upgrade", "finish");
-        Assert.Matches("is pending", node.Admin(order));
+        Assert.Matches("is pending", node.Admin("domain", "add", "next.test", "--tenant", "books", "--require-proof"));
         Assert.Matches("is delivered here", node.Admin("domain", "routing", "example.test"));
         node.Admin("domain", "follow-mx");
         Assert.Matches("goes to the MX", node.Admin("domain", "routing", "example.test"));
+        Assert.False(UpgradeWitness.IsFinished(node));
     }
 
     [Theory]
@@ -139,20 +146,20 @@ public sealed class UpgradeCheckTests : IDisposable
     [InlineData("postgres", "Tls", """{ "Certificates": [{ "CertificateFile": "KEY", "KeyFile": "KEY" }] }""", "cert")]
     public async Task A_refused_start_has_not_migrated_the_store(string store, string name, string json, string error)
     {
-        await LoadAsync("0.7.0", store);
+        await _store.LoadAsync("0.7.0", store);
         using TcpListener busy = new(IPAddress.Loopback, 0);
         busy.Start();
-        _settings.Root[name] = JsonNode.Parse(json
-            .Replace("KEY", _workplace.Write("wrong.key", new string('1', 64)), StringComparison.Ordinal)
+        _store.Settings.Root[name] = JsonNode.Parse(json
+            .Replace("KEY", _store.Workplace.Write("wrong.key", new string('1', 64)), StringComparison.Ordinal)
             .Replace("BUSY", $"{busy.LocalEndpoint}", StringComparison.Ordinal));
-        string schema = Sql("SELECT max(version) FROM schema_version");
+        string schema = _store.Sql("SELECT max(version) FROM schema_version");
 
-        ToolResult refused = Node.Refused(_settings);
+        ToolResult refused = Node.Refused(_store.Settings);
 
         Assert.Contains(error, refused.Output, StringComparison.Ordinal);
         Assert.Equal(71, refused.ExitCode);
-        Assert.Equal(schema, Sql("SELECT max(version) FROM schema_version"));
-        Check(exitCode: error == "is the port of" ? 0 : 78);
+        Assert.Equal(schema, _store.Sql("SELECT max(version) FROM schema_version"));
+        _store.Check(exitCode: error == "is the port of" ? 0 : 78);
     }
 
     private static string Conversion(string user) => $"""
@@ -162,37 +169,4 @@ public sealed class UpgradeCheckTests : IDisposable
 
     private static IEnumerable<string> Changes(JsonNode report) => report["changes"]!.AsArray()
         .Select(change => $"{change!["id"]} {string.Join(' ', change["accounts"]!.AsArray())}");
-
-    private async Task LoadAsync(string version, string store)
-    {
-        if (store == "postgres")
-        {
-            _settings = await StoredDataTests.LoadDatabaseAsync(_workplace, version);
-            return;
-        }
-
-        StoredDataTests.Unpack(version, store, store == "sealed" ? _workplace.Folder : _workplace.DataDirectory);
-        _settings = new(_workplace) { SeedUsers = 0 };
-    }
-
-    private JsonNode Check(int exitCode)
-    {
-        ToolResult result = Tool.Try(
-            Programs.MailCluster, null, "upgrade", "check", "--json", "--config", _settings.WriteConfiguration());
-        Assert.True(result.ExitCode == exitCode, result.Output);
-        return JsonNode.Parse(result.Output)!;
-    }
-
-    private string Sql(string sql)
-    {
-        if ((string?)_settings.Root["Store"]?["ConnectionString"] is { } connection)
-        {
-            string database = new NpgsqlConnectionStringBuilder(connection).Database!;
-            return $"{PostgresServer.Shared.ExecuteAsync(sql, database).GetAwaiter().GetResult()}";
-        }
-
-        string file = Path.Combine(_workplace.DataDirectory, "mailcluster.db");
-        string translated = sql.Replace("bytea", "BLOB", StringComparison.Ordinal);
-        return Tool.Run("sqlite3", "-cmd", ".timeout 30000", file, translated).Trim();
-    }
 }
