@@ -11,4 +11,9 @@ internal static class ProgramVersion
 
     /// <summary>The version without the commit, such as "0.6.0".</summary>
     public static string Short { get; } = Text.Split('+')[0];
+
+    /// <summary>Compares the numbers, because as text "0.10.0" comes before "0.9.0".</summary>
+    /// <param name="other">The short version of another program. The result is false if it is not a version.</param>
+    public static bool IsLaterThan(string other) =>
+        Version.TryParse(other, out var theirs) && Version.TryParse(Short, out var own) && own > theirs;
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using MailCluster.Actors;
 using MailCluster.Admin.Commands;
 
 namespace MailCluster.Admin.Upgrades;
@@ -18,8 +19,7 @@ internal static class UpgradeCommand
         command.SetExamples("upgrade status");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            var view = await client.FindAsync("upgrade", UpgradeJson.Default.UpgradeView, cancellationToken)
-                ?? throw OldNode();
+            var view = await ReadAsync(client, cancellationToken);
             json.PrintOr(arguments, view, UpgradeJson.Default.UpgradeView, () => terminal.Line(view.Describe()));
         });
     }
@@ -31,13 +31,22 @@ internal static class UpgradeCommand
         command.SetExamples("upgrade finish");
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
-            _ = await client.FindAsync("upgrade", UpgradeJson.Default.UpgradeView, cancellationToken)
-                ?? throw OldNode();
+            _ = await ReadAsync(client, cancellationToken);
             var view = await client.PostAsync("upgrade/finish", UpgradeJson.Default.UpgradeView, cancellationToken);
             json.PrintOr(arguments, view, UpgradeJson.Default.UpgradeView, () => terminal.Line(view.Describe()));
         });
     }
 
-    private static CommandException OldNode() => new(
-        ExitCode.Refused, "The node runs an earlier version. Upgrade it, or name an upgraded node with --url.");
+    /// <summary>An old node reports on its own upgrade, so its "finished" says nothing about this one.</summary>
+    private static async Task<UpgradeView> ReadAsync(AdminClient client, CancellationToken cancellationToken)
+    {
+        var view = await client.FindAsync("upgrade", UpgradeJson.Default.UpgradeView, cancellationToken);
+        if (view is null || (view.Finished && ProgramVersion.IsLaterThan(view.Version)))
+        {
+            throw new CommandException(
+                ExitCode.Refused, "The node runs an earlier version. Upgrade it, or name an upgraded node with --url.");
+        }
+
+        return view;
+    }
 }
