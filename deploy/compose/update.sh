@@ -15,10 +15,7 @@ health() {
   [ -z "$container" ] || docker inspect --format '{{.State.Health.Status}}' "$container"
 }
 
-check=(upgrade check --new-node)
-version=$(job --version)
-if [[ $version == *0.8.0* ]]; then check=(check-config); fi
-if ! job "${check[@]}"; then
+if ! job upgrade check --new-node; then
   echo "No node was replaced. Correct or undo the change now, because a node that restarts reads the changed file." >&2
   exit 1
 fi
@@ -28,14 +25,6 @@ services=$(docker compose config --services | grep '^node' | sort)
 failed='' healthy=''
 for node in $services; do
   if [ "$(health "$node")" = healthy ]; then healthy+=" $node"; else failed+=" $node"; fi
-done
-
-# Nodes from the file of 0.8.0 are not in the network "links", where the new ones listen.
-for node in $healthy; do
-  container=$(docker compose ps --quiet "$node")
-  network=$(docker inspect --format '{{index .Config.Labels "com.docker.compose.project"}}_links' "$container")
-  joined=$(docker inspect --format '{{json .NetworkSettings.Networks}}' "$container")
-  [[ $joined == *"\"$network\""* ]] || docker network connect "$network" "$container"
 done
 
 for node in $failed $healthy; do

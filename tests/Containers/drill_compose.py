@@ -132,8 +132,6 @@ sh("docker compose down --volumes --timeout 0")
 start("previous", "--no-build --wait")
 old_image = running_image()
 use("current")
-sh(manual("Upgrade Compose from 0.8.0", "haproxy"))
-until(accepts_mail, "the new HAProxy has found the nodes", 60)
 update_under_traffic()
 check_client_addresses()
 

@@ -4,10 +4,9 @@ from pathlib import Path
 
 import cluster
 import mail
-from box import CLIENTS, MX, Dns, attempt, build_image, check_out, manual, refused, sh, step
+from box import CLIENTS, MX, Dns, attempt, build_image, check_out, manual, sh, step
 
 UPGRADE = manual("Upgrade and roll back", "helm upgrade")
-HAND_OVER = manual("The number of nodes")
 
 build_image("previous")
 build_image("current")
@@ -34,8 +33,6 @@ sizes = subprocess.Popen(
 
 step("Upgrade")
 check_out("current")
-refused(UPGRADE, HAND_OVER.strip())
-sh(HAND_OVER)
 notes = sh(UPGRADE)
 new_versions = cluster.versions()
 assert len(new_versions) == 4 and not set(new_versions) & set(old_versions), new_versions
@@ -48,7 +45,6 @@ sh(manual("Upgrade and roll back", "helm rollback"))
 assert cluster.versions() == old_versions
 
 step("Upgrade again, and finish")
-sh(HAND_OVER)
 sh(UPGRADE)
 assert cluster.versions() == new_versions
 print(sh(f"{cluster.EXEC} sh -e", manual("Finish the upgrade", page="upgrading.md")))

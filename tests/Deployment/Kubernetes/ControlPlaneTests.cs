@@ -107,6 +107,7 @@ public sealed class ControlPlaneTests(ControlPlane plane) : IClassFixture<Contro
     [InlineData("version", "image: { tag: 0.5.0 }", "{}")]
     [InlineData("skipped", "image: { tag: 0.6.0 }", "{}")]
     [InlineData("skipped-one", "image: { tag: 0.7.0 }", "{}")]
+    [InlineData("skipped-nine", "image: { tag: 0.8.0 }", "{}")]
     [InlineData("links", Fixed, Fixed + "links: { secretName: links }")]
     public async Task A_change_that_needs_a_full_stop_is_refused_until_the_printed_commands_have_run(
         string space, string before, string after)

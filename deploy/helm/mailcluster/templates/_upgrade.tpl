@@ -30,6 +30,8 @@ the cluster one node short. Takes (list $ STATEFULSET), with the StatefulSet as 
 {{- $change = "Nodes of version 0.8 cannot run together with nodes of 0.6" }}
 {{- else if and (lt $from 8) (gt $to 8) }}
 {{- $change = "Nodes of version 0.9 cannot run together with nodes of 0.7" }}
+{{- else if and (lt $from 9) (gt $to 9) }}
+{{- $change = "Nodes of version 0.10 cannot run together with nodes of 0.8" }}
 {{- else if ne (include "mailcluster.hasMutualTls" $running.env)
   (include "mailcluster.hasMutualTls" (include "mailcluster.environment" $chart | fromYamlArray)) }}
 {{- $change = "Nodes with mutual TLS cannot run together with nodes without it" }}
