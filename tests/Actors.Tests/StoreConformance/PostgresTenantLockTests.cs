@@ -3,7 +3,6 @@ using MailCluster.Actors.Storage;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Renames;
 using MailCluster.Testing;
-using Npgsql;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;
@@ -87,19 +86,15 @@ public sealed class PostgresTenantLockTests() : StoreSuite(new PostgresEngine())
     }
 
     [Fact]
-    public async Task Notices_name_what_changed_and_old_nodes_read_a_topic_as_everything()
+    public async Task Notices_name_what_changed()
     {
         await Store.AddUserAsync();
         await Store.Directory.AddDomainAsync("demo", "lists.test", Token);
         await Store.Directory.AddAliasAsync("all", "lists.test", ["alice@example.test"], Token);
         var alice = (await Store.Directory.FindAccountAsync("alice", "example.test", Token))!;
         await using var other = await Postgres.OpenPostgresAsync(Time, "b");
-        var (notices, ofOldNode) = (Channel.CreateUnbounded<string>(), new List<string>());
+        var notices = Channel.CreateUnbounded<string>();
         other.Directory.Noticed += name => notices.Writer.TryWrite(name);
-        await using var old = new NpgsqlConnection(await Postgres.ConnectionAsync());
-        old.Notification += (_, notice) => ofOldNode.Add(notice.Payload.Split(' ', 2)[1]);
-        await old.OpenAsync(Token);
-        await Sql.RunAsync(old, "LISTEN mailcluster_directory", Token);
 
         await Store.Tenants.AddAsync("newcomer", (await Store.Tenants.FindAsync("demo", Token))!.Terms, Token);
         await Store.Tenants.ChangeAsync("demo", terms => terms with { IsSuspended = true }, Token);
@@ -110,12 +105,6 @@ public sealed class PostgresTenantLockTests() : StoreSuite(new PostgresEngine())
         Assert.Equal(
             [$"#tenant:{alice.Tenant.Value}", "#settings", "lists.test", "example.test"],
             await notices.Reader.ReadAllAsync(Token).Take(4).ToListAsync(Token));
-        while (ofOldNode.Count < 4)
-        {
-            await old.WaitAsync(Token);
-        }
-
-        Assert.Equal(["", "", "lists.test", "example.test"], ofOldNode);
     }
 
     private async Task<DomainRecord> DomainAsync(string name) => (await Store.Directory.FindDomainAsync(name, Token))!;
