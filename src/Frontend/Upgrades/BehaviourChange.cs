@@ -55,7 +55,8 @@ internal sealed record BehaviourChange(
             "locked-domain-follows-mx", Release.V080,
             "Mail from other tenants and from the host begins to follow the MX of these domains, which is elsewhere, "
             + "because their tenant is locked or terminated.",
-            "To keep that mail here, run \"mailcluster domain routing DOMAIN local\" with version 0.9.0 or later.",
+            "To keep that mail here, run \"mailcluster domain routing DOMAIN local\" right after the upgrade, or "
+            + "beforehand with version 0.9.0.",
             static accounts => accounts.ListDomainsElsewhereAsync(areLocked: true)),
         new(
             "locked-forwards-wait", Release.V080,

@@ -14,7 +14,7 @@ internal sealed class ActivityStore(ISqlEngine engine) : IActivityStore
 
     /// <summary>
     /// Joins the protocol and <see cref="RecentLogin.Person"/> in the column "protocol". The person must be part of the
-    /// key, and nodes of the previous release name the key's columns when they write.
+    /// key, and released versions name the key's columns when they write.
     /// </summary>
     private const string By = " by ";
 
