@@ -90,7 +90,9 @@ internal static class CommandLine
         var admin = new AdminCommands(terminal);
         admin.AddToGroup(MoveCommand.Name, MoveRunCommand.Make);
         admin.AddToGroup(MoveCommand.Name, MoveVerifyCommand.Make);
-        admin.AddToGroup(UpgradeCommand.Name, (_, _) => UpgradeCheckCommand.Make(terminal, TimeProvider.System));
+        admin.AddToGroup(
+            UpgradeCommand.Name,
+            (_, _) => UpgradeCheckCommand.Make(terminal, TimeProvider.System, ReleasedSettings.LoadPrevious));
         RootCommand? root = null;
         var docs = DocsCommand.Make(terminal, () => root!);
         docs.Hidden = true;

@@ -14,10 +14,15 @@ internal sealed partial class AllowedValues(string text)
     /// <summary>False if the text has neither a range nor a list of words. Such a key accepts any value here.</summary>
     public bool HasRule => Words().IsMatch(text) || Range().IsMatch(text);
 
-    public bool AcceptsNull => text.Contains("or null", StringComparison.Ordinal);
+    private bool AcceptsNull => text.Contains("or null", StringComparison.Ordinal);
 
-    public bool Accepts(string value)
+    public bool Accepts(string? value)
     {
+        if (value is null)
+        {
+            return AcceptsNull;
+        }
+
         if (AcceptsNull && value.Equals("unlimited", StringComparison.OrdinalIgnoreCase))
         {
             return true;

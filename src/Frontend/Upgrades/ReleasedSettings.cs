@@ -18,9 +18,8 @@ internal sealed class ReleasedSettings(IEnumerable<string> record)
 {
     private const string ElementSuffix = "[]";
 
-    private readonly Dictionary<string, ReleasedKey> _keys = record
-        .Select(static line => line.Split('\t'))
-        .ToDictionary(static fields => fields[0], static fields => new ReleasedKey(fields[1], new(fields[2])));
+    private readonly Dictionary<string, ReleasedKey> _keys =
+        record.Select(ReleasedKey.Parse).ToDictionary(static key => key.Name);
 
     /// <summary>Reads the record of <see cref="Release.Previous"/>.</summary>
     public static ReleasedSettings LoadPrevious() => new(ReadPreviousRecord());
@@ -52,9 +51,16 @@ internal sealed class ReleasedSettings(IEnumerable<string> record)
             return null;
         }
 
-        var isAccepted = given.Node.Value is { } value ? key.Values.Accepts(value.Trim()) : key.Values.AcceptsNull;
+        var isAccepted = key.Values.Accepts(given.Node.Value?.Trim());
         return isAccepted ? null : new(given.Node.Path, key.Values.ToString());
     }
 
-    private sealed record ReleasedKey(string Kind, AllowedValues Values);
+    private sealed record ReleasedKey(string Name, string Kind, AllowedValues Values)
+    {
+        public static ReleasedKey Parse(string line)
+        {
+            var fields = line.Split('\t');
+            return new(Name: fields[0], Kind: fields[1], new AllowedValues(fields[2]));
+        }
+    }
 }

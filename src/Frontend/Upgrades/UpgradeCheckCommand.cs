@@ -15,11 +15,13 @@ using MailCluster.Storage.Upgrades;
 namespace MailCluster.Frontend.Upgrades;
 
 /// <summary>Reports what this version would do with a store. It only reads, so old nodes can keep running.</summary>
-internal sealed class UpgradeCheckCommand(bool isNewNode, TimeProvider time, CancellationToken cancellationToken)
+internal sealed class UpgradeCheckCommand(
+    bool isNewNode, ReleasedSettings previous, TimeProvider time, CancellationToken cancellationToken)
 {
     private readonly UpgradeReport _report = new();
 
-    public static Command Make(Terminal terminal, TimeProvider time)
+    /// <param name="loadPrevious">Reads the settings that the previous release knows.</param>
+    public static Command Make(Terminal terminal, TimeProvider time, Func<ReleasedSettings> loadPrevious)
     {
         var data = new Option<string?>("--data") { Description = "The data directory; overrides Node.DataDirectory" };
         var newNode = new Option<bool>("--new-node")
@@ -39,7 +41,7 @@ internal sealed class UpgradeCheckCommand(bool isNewNode, TimeProvider time, Can
         command.SetAction(async (arguments, cancellationToken) =>
         {
             var file = AdminTarget.ConfigurationOf(arguments.GetValue<string?>("--config"));
-            var check = new UpgradeCheckCommand(arguments.GetValue(newNode), time, cancellationToken);
+            var check = new UpgradeCheckCommand(arguments.GetValue(newNode), loadPrevious(), time, cancellationToken);
             var report = await check.RunAsync(file, arguments.GetValue(data));
             json.PrintOr(arguments, report, UpgradeReportJson.Default.UpgradeReport, () => report.Print(terminal));
             return ExitCodeOf(report);
@@ -125,7 +127,9 @@ internal sealed class UpgradeCheckCommand(bool isNewNode, TimeProvider time, Can
                 + $"Upgrade them to {Release.Previous.Name} first, or stop them all.");
         }
 
-        if (store.Schema.HasWayBack && await store.FindRollbackAsync(cancellationToken) is { } rollback)
+        // The search reads tables that an older store may lack.
+        var canSearch = store.Version >= Release.V080.SchemaOf(store.Schema.IsSqlite);
+        if (canSearch && await store.FindRollbackAsync(cancellationToken) is { } rollback)
         {
             _report.Problems.Add(rollback);
         }
@@ -153,7 +157,7 @@ internal sealed class UpgradeCheckCommand(bool isNewNode, TimeProvider time, Can
         }
 
         _report.CanGoBackTo = Release.Previous.Name;
-        _report.RefusedSettings = [.. ReleasedSettings.LoadPrevious().FindRefused(configuration)];
+        _report.RefusedSettings = [.. previous.FindRefused(configuration)];
         _report.Warnings.AddRange(_report.RefusedSettings.Select(static refused => refused.Describe(Release.Previous)));
     }
 

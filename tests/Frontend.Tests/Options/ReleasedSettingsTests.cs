@@ -84,6 +84,20 @@ public sealed class ReleasedSettingsTests
             ConfigurationLoader.Describe().Where(key => key.Kind is "number" or "octets" or "duration" or "choice"),
             key => Assert.True(new AllowedValues(key.Allowed).HasRule, key.Allowed));
 
+    [Fact]
+    public void Every_recorded_range_accepts_its_own_bounds()
+    {
+        var ranges = ReleasedSettings.ReadPreviousRecord().Select(line => line.Split('\t')[2])
+            .Where(allowed => allowed.Contains(" from ", StringComparison.Ordinal)).ToList();
+
+        Assert.NotEmpty(ranges);
+        foreach (var allowed in ranges)
+        {
+            var bounds = allowed.Split(" from ")[1].Split(',')[0].Split(" to ");
+            Assert.All(bounds, bound => Assert.True(new AllowedValues(allowed).Accepts(bound), allowed));
+        }
+    }
+
     private static LoadedConfiguration Load(string key, string? value)
     {
         Dictionary<string, string?> values = new() { [$"MailCluster:{key}"] = value };

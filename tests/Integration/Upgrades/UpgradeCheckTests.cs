@@ -1,6 +1,9 @@
+using System.CommandLine;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using MailCluster.Admin.Commands;
+using MailCluster.Frontend.Upgrades;
 using MailCluster.Integration.Support;
 using Xunit;
 
@@ -135,6 +138,41 @@ public sealed class UpgradeCheckTests : IDisposable
         node.Admin("domain", "follow-mx");
         Assert.Matches("goes to the MX", node.Admin("domain", "routing", "example.test"));
         Assert.False(UpgradeWitness.IsFinished(node));
+    }
+
+    /// <summary>The record of 0.8.0 stands in for that of the previous release, which may know all settings.</summary>
+    [Fact]
+    public async Task The_check_names_the_settings_that_close_the_way_back()
+    {
+        await _store.LoadAsync("0.9.0", "sqlite");
+        _store.Settings.Root["Log"] = new JsonObject { ["SlowCommands"] = "00:00:01" };
+        string record = Path.Combine(Programs.Root, "tests/Integration/Stored/0.8.0/settings.tsv");
+        using StringWriter output = new();
+        Terminal terminal = new(TextReader.Null, output, output, isInteractive: false);
+        Command check = UpgradeCheckCommand.Make(terminal, TimeProvider.System, () => new(File.ReadLines(record)));
+        check.Add(new Option<string?>("--config"));
+        string[] arguments = ["--config", _store.Settings.WriteConfiguration()];
+
+        Assert.Equal(0, await check.Parse(arguments).InvokeAsync(null, TestContext.Current.CancellationToken));
+        Assert.Matches("Way back: 0.9.0 .*, but not with this configuration", output.ToString());
+        Assert.Matches("Warning: .* MailCluster:Log:SlowCommands. Remove it before you go back", output.ToString());
+
+        output.GetStringBuilder().Clear();
+        await check.Parse([.. arguments, "--json"]).InvokeAsync(null, TestContext.Current.CancellationToken);
+        JsonArray refused = JsonNode.Parse(output.ToString())!["refusedSettings"]!.AsArray();
+        Assert.Contains("MailCluster:Log:SlowCommands", refused.Select(setting => (string?)setting!["setting"]));
+    }
+
+    [Theory]
+    [InlineData("0.8.0")]
+    [InlineData("0.9.0")]
+    public async Task The_check_finds_a_store_that_was_rolled_back(string version)
+    {
+        await _store.LoadAsync(version, "sqlite");
+        _store.Check(exitCode: 0);
+        _store.Sql("UPDATE commit_token SET token = 1");
+
+        Assert.Matches("accept-restore", _store.Check(exitCode: 1)["problems"]!.ToJsonString());
     }
 
     [Theory]
