@@ -1,12 +1,13 @@
-using System.Globalization;
+using System.Diagnostics;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using MailCluster.Integration.Support;
+using MailCluster.Testing.Recorded;
 
 namespace MailCluster.Integration.Upgrades;
 
-/// <summary>Plays the calls of a recorded script on a node. The tenant in it is "Firm".</summary>
+/// <summary>Plays the calls of the recorded script on a node. tests/Recorded/README.md lists their kinds.</summary>
 internal sealed partial class CallPlayer
 {
     public const string Password = "correct-horse";
@@ -21,65 +22,103 @@ internal sealed partial class CallPlayer
     {
         _node = node;
         _settings = settings;
+        foreach (string file in Directory.GetFiles(Path.Combine(Script.Folder, "files")))
+        {
+            File.Copy(file, settings.Workplace.File(Path.GetFileName(file)), overwrite: true);
+        }
+
         settings.Workplace.Write("own.sieve", "redirect \"bob@full.test\";\r\n");
         settings.Workplace.Write("all.sieve", "keep;\r\n");
         settings.Workplace.Write("lunch.ics", Event("SUMMARY:Lunch"));
     }
 
-    public static string Script { get; } = Path.Combine(Programs.Root, "tests/Integration/Stored/0.8.0/calls.txt");
+    public static RecordedScript Script { get; } = new(Programs.Root, "calls");
 
-    /// <summary>Runs commands with the node's program instead of this version's.</summary>
+    /// <summary>Runs the commands of the host and the tenant with the node's program instead of this version's.</summary>
     public bool IsRecording { get; init; }
 
-    public static bool IsCall(string line) => line is [>= 'a' and <= 'z', ..];
+    private string HostTokenFile => (string?)_settings.Root["Http"]!["AdminTokenFile"]
+        ?? Path.Combine(_settings.Workplace.DataDirectory, "admin.token");
 
     public static string Event(string lines) =>
         "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:test\r\nBEGIN:VEVENT\r\nUID:one\r\nDTSTAMP:20240101T000000Z\r\n"
         + $"DTSTART:20240305T120000Z\r\n{lines}\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n";
 
-    /// <summary>Returns the lines of the result. Times, ids and secrets become 0, and warnings are left out.</summary>
-    public string[] Play(string line)
+    public CallResult Play(ScriptCall call)
     {
-        string[] parts = line.Split(": ", 2);
-        ToolResult result = parts switch
+        CallLine line = CallLine.Parse(call.Text);
+        CallResult result = Attempt();
+        if (line.IsAwaited && result.Output.Count == 0)
         {
-            ["smtp", var address] => Deliver(address),
-            ["pop3", var login] => Count(login),
-            [var caller, [>= 'A' and <= 'Z', ..] request] => Request(TokenFileOf(caller), request),
-            _ => Run(TokenFileOf(parts[0]), parts[1]),
-        };
-        IEnumerable<string> output = result.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Where(text => !text.StartsWith("Warning: ", StringComparison.Ordinal))
-            .Select(text => text.Replace(_settings.Workplace.Folder, "FILES", StringComparison.Ordinal))
-            .Select(text => $"| {Varying().Replace(text, "0")}".TrimEnd());
-        return [$"= {result.ExitCode}", .. output];
+            Until.True(() => (result = Attempt()).Output.Count > 0, call.Text);
+        }
+
+        return result;
+
+        CallResult Attempt()
+        {
+            ToolResult raw = Run(line);
+            string output = raw.Output.Replace(_settings.Workplace.Folder, "$FILES", StringComparison.Ordinal);
+            return new(call.Name, raw.ExitCode, CallOutput.Lines(output, line.Filter));
+        }
     }
 
-    [GeneratedRegex("""
-        \d{4}-\d\d-\d\d([T ][\d:.+Z]+)?|[\w-]{30,}|\d{13,}|(?<=127\.0\.0\.1:)\d{4,}|(?<="(password|traceId)":")[^"]+
-        """)]
-    private static partial Regex Varying();
+    [GeneratedRegex(@"\$([A-Z][A-Z0-9]+)")]
+    private static partial Regex Variable();
+
+    private ToolResult Run(CallLine line) => line.Kind switch
+    {
+        "smtp" => MailProbe.Deliver(_node, line.Text),
+        "pop3" => MailProbe.Count(_node, line.Text),
+        "uidl" => MailProbe.ListUniqueIds(_node, line.Text),
+        "imap" => MailProbe.AskImap(_node, line.Text),
+        "sh" => RunShell(line.Text),
+        "host" or "tenant" when line.IsRequest => Request(TokenFileOf(line.Kind), line.Text),
+        "host" or "tenant" => RunCommand(TokenFileOf(line.Kind), line.Words),
+        _ => throw new FormatException($"\"{line.Kind}\" is not a kind of call."),
+    };
+
+    private string ValueOf(string variable) => variable switch
+    {
+        "FILES" => _settings.Workplace.Folder,
+        "CONFIG" => _node.Configuration,
+        "TOKEN" => HostTokenFile,
+        _ => $"{_node.Endpoint(variable.ToLowerInvariant())}",
+    };
+
+    private string Expand(string text) => Variable().Replace(text, match => ValueOf(match.Groups[1].Value));
 
     private string TokenFileOf(string caller)
     {
-        string host = (string?)_settings.Root["Http"]!["AdminTokenFile"]
-            ?? Path.Combine(_settings.Workplace.DataDirectory, "admin.token");
         if (caller == "host")
         {
-            return host;
+            return HostTokenFile;
         }
 
-        _tenantToken ??= Request(host, """POST tokens {"name":"own","tenant":"Firm"}""").Output;
+        _tenantToken ??= Request(HostTokenFile, """POST tokens {"name":"own","tenant":"Firm"}""").Output;
         return _settings.Workplace.Write("tenant.token", (string)JsonNode.Parse(_tenantToken)!["token"]!);
     }
 
-    private ToolResult Run(string tokenFile, string command)
+    private ToolResult RunCommand(string tokenFile, IEnumerable<string> command)
     {
-        string line = command.Replace("FILES", _settings.Workplace.Folder, StringComparison.Ordinal);
-        string[] words = [.. line.Split(' '), "--token-file", tokenFile];
-        return IsRecording
-            ? Tool.Try(_settings.Program, null, [.. words, "--url", _node.Http.ToString()])
-            : AdminCommand.Try(_node, words);
+        string[] words = [.. command.Select(Expand), "--token-file", tokenFile];
+        if (!IsRecording)
+        {
+            return AdminCommand.Try(_node, words);
+        }
+
+        return Tool.Try(_settings.Program, null, [.. words, "--config", _node.Configuration, "--url", $"{_node.Http}"]);
+    }
+
+    private ToolResult RunShell(string command)
+    {
+        string script = $"mailcluster() {{ \"$0\" \"$@\"; }}; {Expand(command)}";
+        ProcessStartInfo start = new("bash", ["-o", "pipefail", "-c", script, _settings.Program])
+        {
+            WorkingDirectory = _settings.Workplace.Folder,
+            Environment = { ["MAILCLUSTER_ADMIN_URL"] = $"{_node.Http}", ["LC_ALL"] = "C.UTF-8", ["TZ"] = "UTC" },
+        };
+        return Tool.Try(start, null);
     }
 
     private ToolResult Request(string tokenFile, string call)
@@ -91,27 +130,5 @@ internal sealed partial class CallPlayer
         using HttpResponseMessage response = Http.Send(request);
         using StreamReader reader = new(response.Content.ReadAsStream());
         return new((int)response.StatusCode, reader.ReadToEnd());
-    }
-
-    private ToolResult Deliver(string address)
-    {
-        using Dialogue smtp = Dialogue.Smtp(_node.Smtp);
-        smtp.Ask("MAIL FROM:<sender@elsewhere.test>", "250");
-        int code = int.Parse(smtp.Ask($"RCPT TO:<{address}>", "").AsSpan(0, 3), CultureInfo.InvariantCulture);
-        if (code == 250)
-        {
-            smtp.Ask("DATA", "354");
-            smtp.Ask("Subject: recorded\r\n\r\nText\r\n.", "250");
-        }
-
-        return new(code, "");
-    }
-
-    /// <summary>Returns curl's exit code, and the number of messages.</summary>
-    private ToolResult Count(string login)
-    {
-        ToolResult list = Tool.Try("curl", null, "-sk", "-u", $"{login}:{Password}", $"pop3s://{_node.Pop3s}/");
-        int messages = list.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length;
-        return list with { Output = $"messages: {messages}" };
     }
 }

@@ -1,77 +1,140 @@
-using System.Text.Json.Nodes;
+using System.CommandLine;
+using System.Formats.Tar;
+using System.IO.Compression;
+using MailCluster.Frontend.Commands;
 using MailCluster.Integration.Support;
+using MailCluster.Storage.Upgrades;
+using MailCluster.Testing.Recorded;
 using Xunit;
+using Terminal = MailCluster.Admin.Commands.Terminal;
 
 namespace MailCluster.Integration.Upgrades;
 
-/// <summary>Replays a script of the previous release. With MAILCLUSTER_RECORD=1, that release records it.</summary>
+/// <summary>Replays the script in tests/Recorded/calls, and compares it with the results of each release.</summary>
 [Trait("Group", "upgrades")]
 public sealed class RecordedCallTests
 {
-    [Fact]
-    public void Released_calls_have_their_recorded_results_and_effects()
+    private const string OnStore = " on the store of ";
+
+    public static TheoryData<string> Parts => [.. Script.Parts];
+
+    private static RecordedScript Script => CallPlayer.Script;
+
+    [Theory]
+    [MemberData(nameof(Parts))]
+    public void Released_calls_have_their_recorded_results_and_effects(string part)
     {
-        if (Environment.GetEnvironmentVariable("MAILCLUSTER_RECORD") == "1")
+        if (RecordedScript.ReleaseToRecord is { } release)
         {
-            File.WriteAllLines(CallPlayer.Script, Play(Programs.Previous));
+            Record(part, release);
+            return;
         }
 
-        string[] recorded = [.. Facts(File.ReadLines(CallPlayer.Script))];
-        string[] actual = [.. Facts(Play(Programs.MailCluster))];
+        List<ScriptCall> calls = Script.CallsOf(part);
+        List<CallResult> actual = Play(part, calls, Programs.MailCluster, isRecording: false);
 
-        Assert.NotEmpty(recorded);
-        string missing = string.Join('\n', recorded.Except(actual));
-        Assert.True(missing.Length == 0, $"Recorded:\n{missing}\nNow:\n{string.Join('\n', actual.Except(recorded))}");
+        // The file shows a developer what a new call does, before any release has recorded it.
+        string folder = Directory.CreateDirectory(Path.Combine(Programs.Root, "TestResults/calls")).FullName;
+        File.WriteAllLines(Path.Combine(folder, $"{part}.txt"), ResultFile.Format(part, actual));
+        string problems = Script.Compare(part, actual);
+        Assert.True(problems.Length == 0, problems);
+
+        // No release has a result for the newest calls, so they must succeed.
+        Version newest = Script.Releases.Last();
+        Assert.All(
+            actual.Where((_, at) => !calls[at].IsKnownTo(newest)),
+            result => Assert.True(result.Status is 0 or (>= 200 and < 300), $"{result.Call} = {result.Status}"));
     }
 
-    private static List<string> Play(string program)
+    [Fact]
+    public void Every_command_group_has_a_call() =>
+        Assert.Empty(Groups().Where(group => !IsCalled(group, Script.Calls)).ToList());
+
+    [Fact]
+    public void Every_command_group_is_recorded_for_each_release_that_has_it() => Assert.Empty(
+        from release in Script.Releases
+        let calls = Script.Calls.Where(call => call.IsKnownTo(release))
+        from name in Groups().Intersect(ReleasedCommands(release))
+        where !IsCalled(name, calls)
+        select $"{release}: {name}");
+
+    [Fact]
+    public void Every_filter_has_kept_some_of_the_recorded_output() => Assert.Empty(
+        from release in Script.Releases
+        from part in Script.Parts
+        from pair in Script.CallsOf(part, release).Zip(Script.ResultsOf(part, release))
+        let filter = CallLine.Parse(pair.First.Text).Filter
+        where filter is not null && $"{filter}" != "^$" && pair.Second.Output.Count == 0
+        select $"{release}: {pair.First.Name}");
+
+    [Fact]
+    public void The_previous_release_is_recorded() =>
+        Assert.Contains(Version.Parse(Release.Previous.Name), Script.Releases);
+
+    [Fact]
+    public void Every_allowed_difference_has_its_call_and_its_line_in_the_changelog() =>
+        Assert.Empty(Script.FindUnjustifiedDifferences());
+
+    private static void Record(string part, Version release)
+    {
+        if (!Script.IsRecorded(part, release))
+        {
+            string program = Environment.GetEnvironmentVariable("MAILCLUSTER_RECORD_PROGRAM")!;
+            Script.Save(part, release, Play(part, Script.CallsOf(part, release), program, isRecording: true));
+        }
+    }
+
+    private static List<CallResult> Play(string part, List<ScriptCall> calls, string program, bool isRecording)
     {
         using Workplace workplace = new();
         using OtherHosts hosts = new();
         NodeSettings settings = new(workplace) { Program = program };
         UpgradeWitness.Configure(settings, hosts);
+        if (part.Split(OnStore) is [_, var version])
+        {
+            Unpack(version, settings);
+        }
+
         using Node node = Node.Start(settings);
-        CallPlayer player = new(node, settings) { IsRecording = program == Programs.Previous };
-        List<string> lines = [];
-        foreach (string line in File.ReadLines(CallPlayer.Script).Where(line => line is not ['=' or '|', ..]))
-        {
-            lines.Add(line);
-            lines.AddRange(CallPlayer.IsCall(line) ? player.Play(line) : []);
-        }
-
-        return lines;
+        CallPlayer player = new(node, settings) { IsRecording = isRecording };
+        return [.. calls.Select(player.Play)];
     }
 
-    /// <summary>Returns each status, line of text and JSON value, together with its call.</summary>
-    private static List<string> Facts(IEnumerable<string> lines)
+    /// <summary>Gives the node a store that a release wrote, so that a later release starts with an upgrade.</summary>
+    private static void Unpack(string version, NodeSettings settings)
     {
-        List<string> facts = [];
-        int calls = 0;
-        string call = "";
-        foreach (string line in lines)
-        {
-            if (CallPlayer.IsCall(line))
-            {
-                call = $"{++calls}. {line}";
-            }
-            else if (line is ['|', ' ', '{', ..])
-            {
-                facts.AddRange(Values(call, JsonNode.Parse(line[2..])));
-            }
-            else if (line is ['=' or '|', ..])
-            {
-                facts.Add($"{call} {line}");
-            }
-        }
-
-        return facts;
+        using FileStream file = File.OpenRead(StoredFile(version, "sqlite.tar.gz"));
+        using GZipStream archive = new(file, CompressionMode.Decompress);
+        DirectoryInfo data = Directory.CreateDirectory(settings.Workplace.DataDirectory);
+        TarFile.ExtractToDirectory(archive, data.FullName, overwriteFiles: false);
+        settings.SeedUsers = 0;
     }
 
-    private static IEnumerable<string> Values(string path, JsonNode? node) => node switch
+    /// <summary>Returns each command of the top level, and each group below one, such as "domain key".</summary>
+    private static IEnumerable<string> Groups()
     {
-        JsonObject fields => fields.SelectMany(field => Values($"{path} {field.Key}", field.Value)),
-        JsonArray items => items.SelectMany((item, at) => Values($"{path}[{at}]", item))
-            .Append($"{path} has {items.Count} items"),
-        _ => [$"{path} = {node?.ToJsonString()}"],
-    };
+        Terminal terminal = new(TextReader.Null, TextWriter.Null, TextWriter.Null, isInteractive: false);
+        foreach (Command command in CommandLine.Make(terminal).Subcommands)
+        {
+            yield return command.Name;
+            foreach (Command group in command.Subcommands.Where(inner => inner.Subcommands.Count > 0))
+            {
+                yield return $"{command.Name} {group.Name}";
+            }
+        }
+    }
+
+    private static bool IsCalled(string group, IEnumerable<ScriptCall> calls) =>
+        calls.Any(call => $"{CallLine.Parse(call.Text).Command} ".StartsWith($"{group} ", StringComparison.Ordinal));
+
+    /// <summary>A names.txt has only what its release added, so those of the earlier releases count too.</summary>
+    private static IEnumerable<string> ReleasedCommands(Version release) =>
+        from folder in Directory.GetDirectories(Path.Combine(Programs.Root, "tests/Integration/Stored"))
+        where Version.TryParse(Path.GetFileName(folder), out Version? version) && version <= release
+        from line in File.ReadLines(Path.Combine(folder, "names.txt"))
+        where line.StartsWith("command ", StringComparison.Ordinal)
+        select line["command ".Length..];
+
+    private static string StoredFile(string version, string name) =>
+        Path.Combine(Programs.Root, "tests/Integration/Stored", version, name);
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
+using MailCluster.Storage.Upgrades;
 using MailCluster.Testing;
 using Xunit;
 
@@ -32,15 +33,15 @@ internal sealed class UpgradeWitness(int user) : IDisposable
     public static void AddTenants(Node old, NodeSettings settings, Action<string> runSql)
     {
         CallPlayer player = new(old, settings);
-        string[] lines = File.ReadAllLines(CallPlayer.Script);
-        foreach ((string call, string status) in lines.Zip(lines.Skip(1)).Where(pair => CallPlayer.IsCall(pair.First)))
-        {
-            Assert.Equal((call, status), (call, player.Play(call)[0]));
-        }
+        var release = Version.Parse(Release.Previous.Name);
+        var results = CallPlayer.Script.CallsOf("tenants", release).Select(player.Play);
+        Assert.Equal(
+            CallPlayer.Script.ResultsOf("tenants", release).Select(result => (result.Call, result.Status)),
+            results.Select(result => (result.Call, result.Status)).ToList());
 
         // The script has locked and unlocked Firm, after which no mail would expire for 14 days.
         runSql("DELETE FROM tenant_lock WHERE lifted IS NOT NULL");
-        runSql(File.ReadAllText(Path.Combine(Path.GetDirectoryName(CallPlayer.Script)!, "full-tenant.sql")));
+        runSql(File.ReadAllText(Path.Combine(Programs.Root, "tests/Integration/Stored/0.8.0/full-tenant.sql")));
         old.Admin("passwords", "seal");
     }
 

@@ -1,0 +1,4 @@
+require ["fileinto", "mailbox"];
+if header :contains "Subject" "recorded" {
+  fileinto :create "Recorded";
+}

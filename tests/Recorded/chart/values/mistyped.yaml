@@ -1,0 +1,1 @@
+autoscaling: { enabeld: false }
