@@ -23,6 +23,9 @@ public sealed record DirectoryImport(
     /// <summary>The tenants of domains by their ASCII names. These take precedence over <see cref="Tenant"/>.</summary>
     internal IReadOnlyDictionary<string, string>? Owners { get; init; }
 
+    /// <summary>Unless this is the host, a new user keeps the plan and blocks of a removed namesake.</summary>
+    internal Party AddedBy { get; init; } = Party.Host;
+
     internal Party QuotasBy { get; init; } = Party.Host;
 
     internal Party SuspensionsBy { get; init; } = Party.Unrecorded;

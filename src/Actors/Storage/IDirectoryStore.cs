@@ -248,7 +248,7 @@ public interface IDirectoryStore
 
     /// <summary>
     /// Adds users with their mailboxes (INBOX, UIDVALIDITY) in one commit and returns how many were new. Existing users
-    /// are left unchanged.
+    /// are left unchanged. It acts for the host, so a new user gets nothing from a removed one of the same address.
     /// </summary>
     Task<int> AddAccountsAsync(
         string domain, ImmutableArray<(string LocalPart, ScramKeys? Keys)> accounts,

@@ -58,7 +58,7 @@ internal sealed class RenameOperations(
         using var audit = caller.Audit("user.rename", user).Set("address", user.Address, renamed)
             .Set("keepAlias", null, wanted.KeepAlias);
         var result = wanted.DryRun ? await store.CheckAsync(user, localPart, domain, cancellationToken)
-            : await store.RenameUserAsync(user, localPart, domain, wanted.KeepAlias, cancellationToken);
+            : await store.RenameUserAsync(user, localPart, domain, wanted.KeepAlias, caller.Party, cancellationToken);
         return result switch
         {
             DirectoryChange.Done => RenameView.Of(renamed, report, [$"Mail clients must log in as {renamed}."]),

@@ -58,7 +58,8 @@ internal sealed class SharedMailboxOperations(
         DirectoryChange change;
         using (caller.Audit("shared-mailbox.add", domain.Tenant, wanted.Address).Set("address", null, wanted.Address))
         {
-            change = await store.AddAsync(domain, localPart, PersonName.Clean(wanted.Name), cancellationToken);
+            change = await store.AddAsync(
+                domain, localPart, PersonName.Clean(wanted.Name), caller.Party, cancellationToken);
         }
 
         if (change != DirectoryChange.Done)

@@ -74,6 +74,7 @@ internal sealed class ImportOperations(
             {
                 ConfinedTo = caller.Tenant,
                 Owners = owners,
+                AddedBy = caller.Party,
                 QuotasBy = caller.Party,
                 SuspensionsBy = import.Export is null ? caller.Party : Party.Unrecorded,
                 OnAdded = (domain, changes) => added[TenantOf(domain)].AddRange(changes),

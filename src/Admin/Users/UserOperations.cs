@@ -245,9 +245,16 @@ internal sealed class UserOperations(
         var (domain, hash) = (owned.Name, (password as ForeignPassword.Hash)?.Value.Text);
         var keys = password is null or ForeignPassword.Hash ? null
             : await KeysOfAsync(caller, password, null, cancellationToken);
-        if (hash is null && user is { Name: null, Plan: null, MustChangePassword: false })
+        var isPlain = hash is null && user is { Name: null, Plan: null, MustChangePassword: false };
+        if (isPlain && caller.IsHost)
         {
             return await directory.AddAccountsAsync(domain, [(localPart, keys)], cancellationToken) > 0;
+        }
+
+        // An import would give the password to a postmaster who has none.
+        if (isPlain && await directory.FindAccountAsync(localPart, domain, cancellationToken) is not null)
+        {
+            return false;
         }
 
         var row = new ImportedUser(0, localPart, domain, keys, hash)
@@ -256,7 +263,7 @@ internal sealed class UserOperations(
             Plan = user.Plan,
             MustChangePassword = user.MustChangePassword,
         };
-        var import = new DirectoryImport(null, [row], []) { ConfinedTo = owned.Tenant };
+        var import = new DirectoryImport(null, [row], []) { ConfinedTo = owned.Tenant, AddedBy = caller.Party };
         return (await passwords.ImportAsync(import, cancellationToken)).Faults.IsEmpty;
     }
 

@@ -243,7 +243,8 @@ internal sealed class DirectoryRestore(
     {
         if (postmaster is null)
         {
-            await session.InsertAccountsAsync(domain, [new(user.LocalPart)], time.GetUtcNow()).ConfigureAwait(false);
+            await session.InsertAccountsAsync(domain, [new(user.LocalPart)], Party.Host, time.GetUtcNow())
+                .ConfigureAwait(false);
         }
 
         var account = await session.FindAccountAsync(user.LocalPart, domain.Name).ConfigureAwait(false)
@@ -323,7 +324,8 @@ internal sealed class DirectoryRestore(
 
         var tenant = await PlaceTenantAsync(session).ConfigureAwait(false);
         var added = options.IsDryRun ? new DomainRecord(new(SettingsOwner.Absent), tenant.Record!.Id, saved.Name)
-            : await session.InsertDomainAsync(tenant.Record!.Name, saved.Name, time.GetUtcNow()).ConfigureAwait(false);
+            : await session.InsertDomainAsync(tenant.Record!.Name, saved.Name, Party.Host, time.GetUtcNow())
+                .ConfigureAwait(false);
 
         // A removed domain that is still kept gets its own keys back with its users. The saved ones may be outdated.
         if (await RemovedAccounts.FindAsync(session, ImportPlan.Postmaster, added).ConfigureAwait(false) is not null)

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.References;
@@ -16,10 +17,10 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
     /// alias that leads only to this user does not take the name; the user replaces it.
     /// </returns>
     public Task<DirectoryChange> RenameUserAsync(
-        AccountRecord user, string localPart, DomainRecord domain, bool keepsAlias,
+        AccountRecord user, string localPart, DomainRecord domain, bool keepsAlias, Party by,
         CancellationToken cancellationToken) => engine.ChangeAsync(
         DirectoryScope.Of(user), NoticeOf(user, localPart, domain),
-        session => RenameUserAsync(session, user, localPart, domain, keepsAlias), cancellationToken);
+        session => RenameUserAsync(session, user, localPart, domain, keepsAlias, by), cancellationToken);
 
     /// <returns>NotFound if the domain has changed since it was read, and AlreadyExists if the name is taken.</returns>
     public Task<DirectoryChange> RenameDomainAsync(
@@ -101,7 +102,7 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
 
     /// <summary>Renames a user inside a larger transaction. It writes nothing unless it returns Done.</summary>
     internal async ValueTask<DirectoryChange> RenameUserAsync(
-        ISqlSession session, AccountRecord user, string localPart, DomainRecord domain, bool keepsAlias)
+        ISqlSession session, AccountRecord user, string localPart, DomainRecord domain, bool keepsAlias, Party by)
     {
         var result = await CheckAsync(session, user, localPart, domain).ConfigureAwait(false);
         if (result != DirectoryChange.Done)
@@ -117,7 +118,7 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
 
         _ = await session.DeleteAliasAsync(domain.Id, Folded.LocalPart(localPart)).ConfigureAwait(false);
         await SetAddressAsync(session, user, localPart, domain).ConfigureAwait(false);
-        await InheritedTerms.ApplyAsync(session, domain, new() { [Folded.LocalPart(localPart)] = user.Id.Value })
+        await InheritedTerms.ApplyAsync(session, domain, new() { [Folded.LocalPart(localPart)] = user.Id.Value }, by)
             .ConfigureAwait(false);
         await ReferenceStore.FollowAsync(session, AddressChange.Rename(user, localPart, domain.Name, keepsAlias), rules)
             .ConfigureAwait(false);
@@ -209,7 +210,8 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
     private async ValueTask AddAliasDomainAsync(ISqlSession session, DomainRecord renamed, string name)
     {
         var tenant = await session.FindTenantAsync(renamed.Tenant).ConfigureAwait(false);
-        var added = await session.InsertDomainAsync(tenant!.Name, renamed.Name, time.GetUtcNow()).ConfigureAwait(false);
+        var added = await session.InsertDomainAsync(tenant!.Name, renamed.Name, Party.Host, time.GetUtcNow())
+            .ConfigureAwait(false);
         _ = await session.RunAsync(
             "UPDATE domain SET owned_since = (SELECT d.owned_since FROM domain d WHERE d.id = $2), routing = $3 "
             + "WHERE id = $1", added.Id.Value, renamed.Id.Value, (long)renamed.Routing).ConfigureAwait(false);

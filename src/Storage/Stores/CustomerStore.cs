@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Storage.Stores;
 
@@ -78,7 +79,8 @@ internal sealed class CustomerStore(ISqlEngine engine, TimeProvider time)
         }
         else if (customer.Domain is { } domain)
         {
-            _ = await session.InsertDomainAsync(customer.Tenant, domain, time.GetUtcNow()).ConfigureAwait(false);
+            _ = await session.InsertDomainAsync(customer.Tenant, domain, Party.Host, time.GetUtcNow())
+                .ConfigureAwait(false);
         }
 
         if (customer.Administrator is null)

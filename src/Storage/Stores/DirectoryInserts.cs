@@ -24,7 +24,7 @@ internal static class DirectoryInserts
 
     /// <summary>Adds the domain with its postmaster, and the tenant if it is new.</summary>
     public static async ValueTask<DomainRecord> InsertDomainAsync(
-        this ISqlSession session, string tenant, string domain, DateTimeOffset now)
+        this ISqlSession session, string tenant, string domain, Party by, DateTimeOffset now)
     {
         DirectorySession.Announce(session, ChangeNotice.OfDomain(domain));
         if (await session.NumberAsync("SELECT id FROM tenant WHERE folded = $1", Folded.Tenant(tenant))
@@ -40,7 +40,7 @@ internal static class DirectoryInserts
             .ConfigureAwait(false);
         var added = new DomainRecord(new DomainId(id), new TenantId(tenantId), domain);
         _ = await DomainClaimStore.DeleteAsync(session, added.Tenant, domain).ConfigureAwait(false);
-        await session.InsertAccountsAsync(added, [new(ImportPlan.Postmaster)], now).ConfigureAwait(false);
+        await session.InsertAccountsAsync(added, [new(ImportPlan.Postmaster)], by, now).ConfigureAwait(false);
         return added;
     }
 
@@ -55,8 +55,9 @@ internal static class DirectoryInserts
     }
 
     /// <summary>Adds the accounts with their mailboxes.</summary>
+    /// <param name="by">The party that adds them; see <see cref="InheritedTerms"/>.</param>
     public static async ValueTask InsertAccountsAsync(
-        this ISqlSession session, DomainRecord domain, IEnumerable<NewAccount> accounts, DateTimeOffset now)
+        this ISqlSession session, DomainRecord domain, IEnumerable<NewAccount> accounts, Party by, DateTimeOffset now)
     {
         foreach (var batch in accounts.Chunk(BatchRows))
         {
@@ -94,7 +95,7 @@ internal static class DirectoryInserts
                 ]).ConfigureAwait(false);
             await InsertMailboxesAsync(session, domain.Tenant, ids, now).ConfigureAwait(false);
             var added = batch.Select(static account => Folded.LocalPart(account.LocalPart)).Zip(ids).ToDictionary();
-            await InheritedTerms.ApplyAsync(session, domain, added).ConfigureAwait(false);
+            await InheritedTerms.ApplyAsync(session, domain, added, by).ConfigureAwait(false);
         }
     }
 

@@ -76,7 +76,8 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
                     return DirectoryChange.Conflict;
                 }
 
-                _ = await session.InsertDomainAsync(tenant, domain, time.GetUtcNow()).ConfigureAwait(false);
+                _ = await session.InsertDomainAsync(tenant, domain, Party.Host, time.GetUtcNow())
+                    .ConfigureAwait(false);
                 return DirectoryChange.Done;
             },
             cancellationToken);
@@ -208,7 +209,7 @@ internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, Ti
                 .Take((int)Math.Clamp(left, 0, int.MaxValue))
                 .Select(static account => new NewAccount(account.LocalPart, account.Keys)),
         ];
-        await session.InsertAccountsAsync(found, added, time.GetUtcNow()).ConfigureAwait(false);
+        await session.InsertAccountsAsync(found, added, Party.Host, time.GetUtcNow()).ConfigureAwait(false);
         return added.Length;
     }
 }

@@ -351,6 +351,9 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
             session, before.Id, domain.Id,
             done.Select(static step => (step.User!.Id, step.User.Address.LocalPart, step.Address.LocalPart)))
             .ConfigureAwait(false);
+        var readdressed = done.Where(static step => step.Address != step.User!.Address)
+            .ToDictionary(static step => step.Address.Name, static step => step.User!.Id);
+        await InheritedTerms.ApplyAsync(session, domain, readdressed, Party.Directory).ConfigureAwait(false);
         return done;
     }
 
@@ -433,7 +436,7 @@ internal sealed class DirectorySyncStore(ISqlEngine engine, TimeProvider time, R
                 step.Address.LocalPart, SuspendedBy: step.IsDisabled ? Party.Directory : Party.None,
                 DirectoryKey: step.Key,
                 DisplayName: step.DisplayName)),
-            time.GetUtcNow()).ConfigureAwait(false);
+            Party.Directory, time.GetUtcNow()).ConfigureAwait(false);
         await InsertAliasesAsync(session, domain, done.FindAll(static step => !step.Targets.IsEmpty))
             .ConfigureAwait(false);
         if (NamesOf(done.Where(static step => step.HasNoLogin)) is [_, ..] shared)

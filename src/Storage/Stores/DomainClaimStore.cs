@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Storage.Stores;
@@ -136,7 +137,8 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
                     return DirectoryChange.NotFound;
                 }
 
-                var added = await session.InsertDomainAsync(tenant.Name, claim.Name, time.GetUtcNow())
+                var by = byHost ? Party.Host : Party.Tenant;
+                var added = await session.InsertDomainAsync(tenant.Name, claim.Name, by, time.GetUtcNow())
                     .ConfigureAwait(false);
                 _ = await session.RunAsync("UPDATE domain SET was_claimed = 1 WHERE id = $1", added.Id.Value)
                     .ConfigureAwait(false);

@@ -1,11 +1,13 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Storage.Stores;
 
 /// <summary>
 /// Gives a new user the plan and the blocks that the host had set for the tenant's removed user of the same address.
-/// A tenant could otherwise lift them by removing the user, and adding or renaming another.
+/// A tenant could otherwise lift them by removing the user, and adding or renaming another. Its directory and its SCIM
+/// provider count as the tenant. The host may lift them anyway, so an address that it gives out passes nothing on.
 /// </summary>
 internal static class InheritedTerms
 {
@@ -56,8 +58,15 @@ internal static class InheritedTerms
     ];
 
     /// <param name="added">The ids of the new accounts, by their folded local parts.</param>
-    public static async ValueTask ApplyAsync(ISqlSession session, DomainRecord domain, Dictionary<string, long> added)
+    /// <param name="by">The party that gives out the addresses.</param>
+    public static async ValueTask ApplyAsync(
+        ISqlSession session, DomainRecord domain, Dictionary<string, long> added, Party by)
     {
+        if (by == Party.Host || added.Count == 0)
+        {
+            return;
+        }
+
         var removed = await session.ListAsync(
             FindRemoved, static row => (Name: row.Text(0), Id: row.Number(1), HasTerms: row.Number(2) != 0),
             -domain.Tenant.Value, Folded.Domain(domain.Name), added.Keys.ToArray()).ConfigureAwait(false);

@@ -225,7 +225,8 @@ internal static class UserImport
     private static async ValueTask<DomainRecord> WriteAsync(
         ISqlSession session, DirectoryImport import, PlannedDomain domain, string tenant, DateTimeOffset now)
     {
-        var record = domain.Record ?? await session.InsertDomainAsync(tenant, domain.Name, now).ConfigureAwait(false);
+        var record = domain.Record
+            ?? await session.InsertDomainAsync(tenant, domain.Name, import.AddedBy, now).ConfigureAwait(false);
 
         // Only the postmaster can exist already: it came with the domain and has no password yet.
         var users = domain.NewUsers.ToLookup(user => domain.Users.ContainsKey(Folded.LocalPart(user.LocalPart)));
@@ -254,7 +255,7 @@ internal static class UserImport
                     QuotaOf(user, Party.Host), OwnStorageOctets: QuotaOf(user, Party.Tenant),
                     DisplayName: user.DisplayName, MustChangePassword: user.MustChangePassword, Plan: user.Plan,
                     Imported: RecordOf(user))),
-            now).ConfigureAwait(false);
+            import.AddedBy, now).ConfigureAwait(false);
         await session.InsertAliasesAsync(
             record.Id, domain.NewAliases.Select(static alias => (alias.LocalPart, alias.Targets)))
             .ConfigureAwait(false);

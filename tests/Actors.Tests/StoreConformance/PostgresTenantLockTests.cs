@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Renames;
 using MailCluster.Testing;
@@ -105,7 +106,7 @@ public sealed class PostgresTenantLockTests() : StoreSuite(new PostgresEngine())
         await Store.Tenants.ChangeAsync("demo", terms => terms with { IsSuspended = true }, Token);
         await new DomainSettingStore(Store.SqlEngine()).SetMtaStsAsync(alice.Domain, "enforce", Token);
         await new RenameStore(Store.SqlEngine(), Time)
-            .RenameUserAsync(alice, "alicia", await DomainAsync("example.test"), keepsAlias: false, Token);
+            .RenameUserAsync(alice, "alicia", await DomainAsync("example.test"), keepsAlias: false, Party.Host, Token);
 
         Assert.Equal(
             [$"#tenant:{alice.Tenant.Value}", "#settings", "lists.test", "example.test"],

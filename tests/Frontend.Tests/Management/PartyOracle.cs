@@ -34,12 +34,18 @@ internal sealed class PartyOracle
     public string[] Suspenders(string user) =>
         [.. _suspensions.Where(one => one.User == user).Select(one => one.Who).Order(StringComparer.Ordinal)];
 
-    /// <summary>A user who is removed and added again keeps only the plan and the host's blocks.</summary>
-    public void Forget(string user)
+    /// <summary>A user whom the tenant adds again keeps the plan and the host's blocks, and nothing else.</summary>
+    public void Forget(string user, string addedBy)
     {
-        _suspensions.RemoveWhere(one => one.User == user && one.Who != "host");
+        var inherits = addedBy != "host";
+        _suspensions.RemoveWhere(one => one.User == user && !(inherits && one.Who == "host"));
         _kept.Remove(user);
-        var blocks = _values.Keys.Where(key => key.Who == "host" && _values[key] == 0);
+        if (!inherits)
+        {
+            Plans.Remove(user);
+        }
+
+        var blocks = _values.Keys.Where(key => inherits && key.Who == "host" && _values[key] == 0);
         _values.Keys.Where(key => key.Place == user).Except(blocks).ToList().ForEach(key => _values.Remove(key));
     }
 

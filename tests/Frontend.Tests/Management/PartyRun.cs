@@ -266,7 +266,7 @@ internal sealed class PartyRun(SignOnNode node, string d, PartyClient host, Part
         _log.Add($"{by.Who}: import a new bob, suspended: {isSuspended}");
         Assert.True(await by.SendAsync("DELETE", $"users/bob@{d}"));
         Assert.True(await by.RunAsync($"import users {file}"), by.Output);
-        _oracle.Forget("bob");
+        _oracle.Forget("bob", by.Who);
         _oracle[by.Who, "bob", "storage"] = 1000;
         if (isSuspended)
         {

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
 using MailCluster.Storage.References;
 
@@ -17,7 +18,7 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
 
     /// <returns>Conflict if the tenant has reached its user limit.</returns>
     public Task<DirectoryChange> AddAsync(
-        DomainRecord domain, string localPart, string? name, CancellationToken cancellationToken) =>
+        DomainRecord domain, string localPart, string? name, Party by, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(domain).Adding(1), ChangeNotice.OfAddress($"{localPart}@{domain.Name}"),
             async session =>
@@ -38,7 +39,7 @@ internal sealed class SharedMailboxStore(ISqlEngine engine, TimeProvider time)
                     return DirectoryChange.Conflict;
                 }
 
-                await session.InsertAccountsAsync(found, [new(localPart, DisplayName: name)], time.GetUtcNow())
+                await session.InsertAccountsAsync(found, [new(localPart, DisplayName: name)], by, time.GetUtcNow())
                     .ConfigureAwait(false);
                 return await session.ChangeRowAsync(
                     "UPDATE account SET is_shared = 1 WHERE domain = $1 AND folded = $2", found.Id.Value,

@@ -61,7 +61,8 @@ internal sealed class ScimUserWriter(ISqlEngine engine, RenameStore renames, Tim
             }
 
             var change = renamed is null ? DirectoryChange.Done : await renames.RenameUserAsync(
-                session, account, renamed.LocalPart, renamed.Domain, keepsAlias: true).ConfigureAwait(false);
+                session, account, renamed.LocalPart, renamed.Domain, keepsAlias: true, Party.Provider)
+                .ConfigureAwait(false);
             if (change != DirectoryChange.Done)
             {
                 return change == DirectoryChange.AlreadyExists ? ScimOutcome.NameTaken : ScimOutcome.Stale;
@@ -120,7 +121,7 @@ internal sealed class ScimUserWriter(ISqlEngine engine, RenameStore renames, Tim
         if (outcome is null)
         {
             await session.InsertAccountsAsync(
-                domain, [new(name, DisplayName: PersonName.Clean(wanted.DisplayName))], time.GetUtcNow())
+                domain, [new(name, DisplayName: PersonName.Clean(wanted.DisplayName))], Party.Provider, time.GetUtcNow())
                 .ConfigureAwait(false);
         }
         else if (outcome != ScimOutcome.Done)
