@@ -62,7 +62,7 @@ internal sealed class ImportOperations(
         await sealing.WarnOfStrongHashesAsync(caller, users.Select(static user => user.ForeignHash), cancellationToken);
         var aliases = Aliases(import.Aliases, faults);
         var warnings = new List<ImportNote>();
-        users = await settings.CheckAsync(caller, users, faults, warnings, cancellationToken);
+        users = await settings.CheckAsync(caller, users, warnings, cancellationToken);
         var owners = await importTenants.ResolveAsync(import, faults, warnings, cancellationToken);
         await quotas.CheckAsync(caller, users, faults, cancellationToken);
         var owner = import.Tenant ?? await DefaultTenantAsync(caller, users, aliases, cancellationToken) ?? "";

@@ -3,7 +3,6 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Translations;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Pools;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 
@@ -14,20 +13,13 @@ internal sealed class ImportSettings(AccountDirectory directory, SystemMail mail
 {
     /// <summary>Returns the users with the values to store. The import's transaction checks that plans exist.</summary>
     public async Task<ImmutableArray<ImportedUser>> CheckAsync(
-        Caller caller, ImmutableArray<ImportedUser> users, List<ImportNote> faults, List<ImportNote> warnings,
-        CancellationToken cancel)
+        Caller caller, ImmutableArray<ImportedUser> users, List<ImportNote> warnings, CancellationToken cancel)
     {
         var result = ImmutableArray.CreateBuilder<ImportedUser>(users.Length);
         foreach (var user in users)
         {
             var address = $"{user.LocalPart}@{user.Domain}";
             var plan = caller.IsHost ? user.Plan : null;
-            if (plan is not null && !PoolOperations.IsName(plan))
-            {
-                faults.Add(new(user.Line, $"there is no plan {plan}"));
-                continue;
-            }
-
             if (plan != user.Plan)
             {
                 warnings.Add(new(user.Line, $"the plan of {address} is left out, because only the host can set it"));

@@ -5,6 +5,7 @@ using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.PasswordRules;
+using MailCluster.Admin.Plans;
 using MailCluster.Admin.Tenants;
 using MailCluster.Admin.UserImports;
 using MailCluster.Frontend.Admin;
@@ -64,6 +65,12 @@ internal sealed class ImportUsersCommand
             + "here. Adds users and aliases only together with --skip-existing",
     };
 
+    private readonly Option<bool> _otherNames = new(SettingColumns.Option)
+    {
+        Description = "Also reads other programs' names for the columns recovery and plan, such as \"Recovery Email\". "
+            + "A recovery address can reset its user's password, so check the column first",
+    };
+
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Checks the files but writes nothing" };
 
     private readonly Option<bool> _json = new("--json") { Description = "Prints the result as one JSON object" };
@@ -78,7 +85,7 @@ internal sealed class ImportUsersCommand
             "users", "Imports users with their existing passwords, and aliases; imports nothing if any line is invalid")
         {
             made._path, made._format, made._aliases, made._domain, made._scheme, made._tenant, made._skip,
-            made._update, made._dryRun, made._json,
+            made._update, made._otherNames, made._dryRun, made._json,
         };
         made._access.AddTo(command);
         made._target.AddTo(command);
@@ -112,6 +119,7 @@ internal sealed class ImportUsersCommand
         var list = new UserList(arguments.GetValue(_domain)?.TrimStart('@'))
         {
             PasswordScheme = arguments.GetValue(_scheme)?.Trim('{', '}').ToUpperInvariant(),
+            ReadsOtherNames = arguments.GetValue(_otherNames),
         };
         ReadInto(list, files, arguments.GetValue(_format));
         return SendAsync(arguments, files, list, cancellationToken);
@@ -145,6 +153,7 @@ internal sealed class ImportUsersCommand
             await _access.CheckAsync(arguments, client, cancellationToken);
         }
 
+        await CheckPlanColumnAsync(client, list, cancellationToken);
         var users = WithKeys(list.Users, clear, _target.ScramIterations(arguments), cancellationToken);
         var isDryRun = arguments.GetValue(_dryRun);
         var import = new NewImport(
@@ -179,6 +188,24 @@ internal sealed class ImportUsersCommand
         if (grantsAccess && !isDryRun)
         {
             await _access.WriteAsync(arguments, _terminal, client, result.WithoutPassword ?? [], cancellationToken);
+        }
+    }
+
+    private static async Task CheckPlanColumnAsync(AdminClient client, UserList list, CancellationToken cancel)
+    {
+        if (list.Users.TrueForAll(static user => user.Plan is null))
+        {
+            return;
+        }
+
+        try
+        {
+            var plans = await client.ListAsync("plans", PlanJson.Default.PagePlanView, cancel);
+            SettingColumns.IgnoreIfNoPlanExists(list, plans.Select(static plan => plan.Name));
+        }
+        catch (CommandException fault) when (fault is { Code: ExitCode.Refused, MayPass: false })
+        {
+            // A tenant may not list the plans. The node leaves all of them out, with a warning.
         }
     }
 

@@ -55,16 +55,25 @@ internal static class CsvUsers
         foreach (var names in (string[][])
             [
                 UserColumns.Password, UserColumns.Aliases, UserColumns.Targets, AccountStatus.Columns,
-                UserColumns.FullName, UserColumns.FirstName, UserColumns.LastName, UserColumns.Plan,
-                UserColumns.Language, UserColumns.Recovery,
+                UserColumns.FullName, UserColumns.FirstName, UserColumns.LastName, UserColumns.Language,
+                SettingColumns.PlanOf(list), SettingColumns.RecoveryOf(list),
             ])
         {
             _ = columns.Use(names);
         }
 
-        foreach (var (line, cells) in table.ReadRows(list))
+        var usersBefore = list.Users.Count;
+        var rows = table.ReadRows(list);
+        foreach (var (line, cells) in rows)
         {
             Take(table, columns, cells, line, list);
+        }
+
+        if (list.Users.Count > usersBefore)
+        {
+            SettingColumns.WarnOfIgnored(table, columns, rows.Select(static row => row.Cells), list);
+            list.PlanColumns.AddRange(columns.Find(SettingColumns.PlanOf(list))
+                .Select(column => (list.LineOffset + table.HeaderLine, columns.Heading(column))));
         }
 
         list.CheckFurtherAddresses();

@@ -37,12 +37,7 @@ internal sealed partial class UserColumns(string[] headings)
     public static readonly string[] FullName =
         ["displayname", "fullname", "realname", "anzeigename", "name", "cn", "commonname"];
 
-    public static readonly string[] Plan = ["plan", "planname", "serviceplan"];
-
     public static readonly string[] Language = ["language", "preferredlanguage", "lang", "locale", "sprache"];
-
-    public static readonly string[] Recovery =
-        ["recovery", "recoveryaddress", "recoveryemail", "recoverymail", "recoveryemailaddress"];
 
     public static readonly string[] FirstName = ["firstname", "givenname", "forename", "first", "vorname"];
 

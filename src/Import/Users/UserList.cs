@@ -33,6 +33,12 @@ internal sealed class UserList(string? defaultDomain)
     /// <summary>The columns of the file that were ignored.</summary>
     public List<string> Unused { get; } = [];
 
+    /// <summary>The columns from which plans were read.</summary>
+    public List<(int Line, string Heading)> PlanColumns { get; } = [];
+
+    /// <summary>True if other programs' names for the <see cref="SettingColumns"/> count too.</summary>
+    public bool ReadsOtherNames { get; init; }
+
     /// <summary>The scheme of passwords without a scheme prefix, or null to use the file format's default.</summary>
     public string? PasswordScheme { get; init; }
 

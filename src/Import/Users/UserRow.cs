@@ -41,9 +41,9 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
         {
             list.AddUser(line, address, password, isDisabled, quota, FullName(), row => row with
             {
-                Plan = First(UserColumns.Plan),
+                Plan = First(SettingColumns.PlanOf(list)),
                 Language = First(UserColumns.Language),
-                Recovery = First(UserColumns.Recovery),
+                Recovery = First(SettingColumns.RecoveryOf(list)),
             });
             if (!HasStatus())
             {

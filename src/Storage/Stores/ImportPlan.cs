@@ -80,6 +80,11 @@ internal sealed class ImportPlan
 
     public string TenantOf(PlannedDomain domain) => _import.Owners?.GetValueOrDefault(Key(domain.Name)) ?? Tenant;
 
+    /// <summary>True if the import leaves this existing user unchanged. Valid once the users have been read.</summary>
+    public bool Skips(ImportedUser user) => _import.KeepsExisting
+        && _domains[Key(user.Domain)].Users.TryGetValue(Folded.LocalPart(user.LocalPart), out var taken)
+        && taken == TakenBy.User;
+
     public static string OtherForm(string domain) => DomainName.OtherForm(Folded.Domain(domain)) ?? domain;
 
     /// <summary>Validates the import. Call it after the existing entries have been filled in.</summary>

@@ -32,6 +32,8 @@ internal sealed class PlanStore(ISqlEngine engine)
 
     private const string Exists = "SELECT 1 FROM service_plan WHERE name = $1";
 
+    private const string Existing = "SELECT name FROM service_plan WHERE name = ANY ($1)";
+
     private const string InUse =
         "SELECT 1 FROM tenant WHERE plan = $1 UNION ALL SELECT 1 FROM account WHERE plan = $1 LIMIT 1";
 
@@ -49,6 +51,11 @@ internal sealed class PlanStore(ISqlEngine engine)
     public static async ValueTask<bool> HoldAsync(ISqlSession session, string? name) => name is null
         || await session.NumberAsync(session is DirectorySession ? Exists + " FOR KEY SHARE" : Exists, name)
             .ConfigureAwait(false) is not null;
+
+    /// <summary>Like <see cref="HoldAsync"/>, for several plans. Returns the names of those that exist.</summary>
+    public static ValueTask<ImmutableArray<string>> HoldAllAsync(ISqlSession session, string[] names) =>
+        session.ListAsync(
+            session is DirectorySession ? Existing + " FOR KEY SHARE" : Existing, static row => row.Text(0), [names]);
 
     /// <summary>A new tenant is in no cache, but every node has the list of the tenants that have a pool.</summary>
     public static async ValueTask AnnouncePoolAsync(ISqlSession session, string? plan)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
@@ -81,10 +82,15 @@ internal static class UserImport
                 domain.Line, $"{domain.Name} is not one of your active domains; add and verify it first"))]);
         }
 
-        if ((await FindTerminatedAsync(session, plan).ConfigureAwait(false)
-            ?? await HoldPlansAsync(session, import).ConfigureAwait(false)) is { } fault)
+        if (await FindTerminatedAsync(session, plan).ConfigureAwait(false) is { } fault)
         {
             return new ImportResult(0, 0, 0, 0, [fault]);
+        }
+
+        if (await HoldPlansAsync(session, [.. import.Users.Where(user => !plan.Skips(user))]).ConfigureAwait(false)
+            is [_, ..] unknown)
+        {
+            return new ImportResult(0, 0, 0, 0, unknown);
         }
 
         foreach (var tenant in plan.Domains.Select(domain => Folded.Tenant(plan.TenantOf(domain))).Distinct())
@@ -277,18 +283,22 @@ internal static class UserImport
         long? QuotaOf(ImportedUser user, Party party) => party == import.QuotasBy ? user.StorageOctets : null;
     }
 
-    private static async ValueTask<ImportFault?> HoldPlansAsync(ISqlSession session, DirectoryImport import)
+    /// <summary>Returns a fault for each user whose plan does not exist.</summary>
+    private static async ValueTask<ImmutableArray<ImportFault>> HoldPlansAsync(
+        ISqlSession session, ImportedUser[] users)
     {
-        foreach (var user in import.Users.Where(static user => user.Plan is not null)
-            .DistinctBy(static user => user.Plan))
+        string[] names = [.. users.Select(static user => SpoolText.Storable(user.Plan)).OfType<string>().Distinct()];
+        if (names is [])
         {
-            if (!await PlanStore.HoldAsync(session, user.Plan).ConfigureAwait(false))
-            {
-                return new(user.Line, $"there is no plan {user.Plan}");
-            }
+            return [];
         }
 
-        return null;
+        var held = (await PlanStore.HoldAllAsync(session, names).ConfigureAwait(false)).ToHashSet();
+        return
+        [
+            .. users.Where(user => user.Plan is not null && !held.Contains(user.Plan))
+                .Select(static user => new ImportFault(user.Line, $"there is no plan {user.Plan}")),
+        ];
     }
 
     /// <summary>Users who are imported into a terminated tenant would be erased with it.</summary>

@@ -31,7 +31,7 @@ public abstract partial class LifecycleSuite
     {
         var d = await node.AddTenantAsync();
         var cy = $"cy@{d}";
-        await ImportAsync($"address,password,Recovery Email\n{cy},{Password},home@far.test");
+        await ImportAsync($"address,password,recovery\n{cy},{Password},home@far.test");
         var phone = await node.Service<AppPasswordOperations>().AddAsync(Caller.Host, cy, new("phone"), Cancelled);
         var published = new Uri(WordOf(await node.OkAsync($"calendar publish {cy}"), "http")).PathAndQuery;
         await node.OkAsync($"user forward {cy} bob@{d}");
@@ -343,8 +343,7 @@ public abstract partial class LifecycleSuite
     public async Task An_import_sets_the_plan_the_language_and_the_recovery_address()
     {
         var d = node.NewName();
-        var table = $"Email;Plan;Preferred Language;Recovery Email\ncy@{d};{d};de_DE;dee@{d}\ndee@{d};;tlh;no address";
-        Has($"there is no plan {d}", await ImportAsync(table, succeeds: false));
+        var table = $"Email;Plan;Preferred Language;Recovery\ncy@{d};{d};de_DE;dee@{d}\ndee@{d};;tlh;no address";
         await node.OkAsync($"plan set {d} --off dav");
 
         Assert.Matches("(?s)tlh is not installed.*not one mail address", await ImportAsync(table));

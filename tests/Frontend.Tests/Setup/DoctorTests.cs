@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
+using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands.Doctor;
@@ -107,6 +108,22 @@ public sealed class DoctorTests : IAsyncLifetime
         await connection.SendAsync(System.Text.Encoding.ASCII.GetBytes(answer), Cancelled);
 
         Assert.Equal(status, Assert.Single((await run).Findings, one => one.Check == "milters").Status);
+    }
+
+    [Fact]
+    public async Task A_recovery_address_that_an_import_has_confirmed_is_a_warning_with_the_remedy()
+    {
+        await using (var store = await _host.OpenStoreAsync())
+        {
+            var ann = new ImportedUser(1, "ann", "example.org", null, null) { Recovery = "consultant@far.test" };
+            await store.Passwords.ImportAsync(new(null, [ann], []) { IsFromOtherServer = true }, Cancelled);
+        }
+
+        var run = await DoctorAsync();
+
+        run.AssertProblem("recovery", "warning", "ann@example.org: consultant@far.test can reset");
+        run.AssertProblem("recovery", "warning", "recovery remove ann@example.org");
+        Assert.Equal(0, run.Code);
     }
 
     [Fact]

@@ -55,6 +55,26 @@ public sealed partial class ConsoleImportTests(ConsoleSite site) : IClassFixture
     }
 
     [Theory]
+    [InlineData("", null)]
+    [InlineData("other=on", "home@far.test")]
+    public async Task Another_programs_recovery_column_counts_only_on_request(string fields, string? recovery)
+    {
+        ConsoleTenant tenant = await site.AddTenantAsync();
+        using ConsoleClient host = await ConsoleClient.OfAsync(tenant, Who.Host);
+        string text = $"Email,Plan,Recovery Email\nann@{tenant.Domain},Business Mail,home@far.test\n";
+
+        Answer preview = await host.UploadAsync(Page, "preview", Encoding.UTF8.GetBytes(text), fields);
+        Answer done = await host.PostAsync(Page, "import", $"{FormOf(preview)}&{fields}");
+
+        Assert.Contains("the column Plan is ignored", preview.Text, StringComparison.Ordinal);
+        Assert.Equal(recovery is null, preview.Text.Contains("upload the file again with", StringComparison.Ordinal));
+        Assert.Equal(recovery is not null, preview.Html.Contains("\"other\" value=\"on\"", StringComparison.Ordinal));
+        Assert.Equal("/console/users", done.Location);
+        Assert.Equal(
+            recovery, (await site.ApiAsync($"users/ann@{tenant.Domain}/recovery")).GetProperty("address").GetString());
+    }
+
+    [Theory]
     [InlineData("", "the file is empty")]
     [InlineData("address\nzo\u00EB@D\n", "line 2 is not UTF-8")]
     [InlineData("PK\u0003\u0004", "it is a workbook")]

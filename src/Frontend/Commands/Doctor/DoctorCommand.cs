@@ -125,6 +125,7 @@ internal sealed class DoctorCommand(Terminal terminal, TimeProvider time)
             masterKey.CanReadSecrets ? database.Store : null, domains, cancellationToken);
         report.Add(
             DirectorySyncCheck.Name, await DirectorySyncCheck.RunAsync(context, database.Store, cancellationToken));
+        report.Add(RecoveryCheck.Name, await RecoveryCheck.RunAsync(context, database.Store, cancellationToken));
         report.Add(DaneCheck.Name, await DaneCheck.RunAsync(context, dns, cancellationToken));
         report.Add(OutboundCheck.Name, OutboundCheck.CheckSetting(context, database.HasOutboundMail));
         report.Add(OutboundCheck.Name, await OutboundCheck.ProbeAsync(context, dns, probe, cancellationToken));

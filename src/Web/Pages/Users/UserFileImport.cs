@@ -5,6 +5,7 @@ using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.PasswordRules;
+using MailCluster.Admin.Plans;
 using MailCluster.Admin.UserImports;
 using MailCluster.Import;
 using MailCluster.Import.Users;
@@ -16,7 +17,9 @@ namespace MailCluster.Web.Pages.Users;
 
 /// <param name="Domain">Completes names without a domain.</param>
 /// <param name="IsAliases">Reads the file as "mailcluster import aliases" does.</param>
-internal sealed record UserFile(byte[] Content, string? Domain, string? Tenant, bool KeepsExisting, bool IsAliases);
+/// <param name="ReadsOtherNames">See <see cref="UserList.ReadsOtherNames"/>.</param>
+internal sealed record UserFile(
+    byte[] Content, string? Domain, string? Tenant, bool KeepsExisting, bool IsAliases, bool ReadsOtherNames);
 
 /// <param name="Rows">What was read from the file.</param>
 /// <param name="Summary">
@@ -27,7 +30,7 @@ internal sealed record UserFileReport(UserList Rows, ImportView Summary);
 /// <summary>Imports an uploaded list of users with the readers of "mailcluster import users".</summary>
 internal sealed class UserFileImport(
     ImportOperations imports, AccessOperations access, ConsoleKeys keys, NewPasswords hasher, TimeProvider time,
-    PasswordRuleOperations rule)
+    PasswordRuleOperations rule, PlanOperations plans)
 {
     /// <summary>
     /// A longer file is refused before it is parsed. It allows for comments and for one target a row.
@@ -55,6 +58,11 @@ internal sealed class UserFileImport(
 
         var rows = read.Value;
         await rule.CheckAsync(caller, rows.Users, rows.Faults, cancellationToken);
+        if (caller.IsHost && (await plans.ListNamesAsync(caller, cancellationToken)).Value is { } names)
+        {
+            SettingColumns.IgnoreIfNoPlanExists(rows, names);
+        }
+
         var isDryRun = isPreview || rows.Faults.Count > 0;
         try
         {
@@ -153,7 +161,7 @@ internal sealed class UserFileImport(
             return tooLong;
         }
 
-        var rows = new UserList(file.Domain?.TrimStart('@'));
+        var rows = new UserList(file.Domain?.TrimStart('@')) { ReadsOtherNames = file.ReadsOtherNames };
         if (file.IsAliases)
         {
             AliasFile.ReadWithoutUsers(text, rows);
