@@ -31,7 +31,21 @@ internal sealed class UniqueIdFormat
     /// <summary>True for the default format, unless the operator has named it.</summary>
     public bool IsAssumed { get; set; }
 
-    public static bool HasDefaultForm(string uniqueId) => uniqueId.Length == 16 && uniqueId.All(char.IsAsciiHexDigit);
+    /// <summary>
+    /// True if the id begins with a UID in the default format. Other formats with 16 digits, such as %08Xv%08Xu, begin
+    /// with the UIDVALIDITY. That is usually a time, and so has no leading zero.
+    /// </summary>
+    /// <param name="assumed">The id that the default format gives the same message now.</param>
+    public static bool HasDefaultForm(string uniqueId, string assumed)
+    {
+        if (uniqueId is not ['0', ..] || uniqueId.Length != 16 || !uniqueId.All(char.IsAsciiHexDigit))
+        {
+            return false;
+        }
+
+        var isSwapped = uniqueId[8..] + uniqueId[..8] == assumed;
+        return !isSwapped && uniqueId[..8] != "00000000";
+    }
 
     /// <summary>Returns null and an error message if the format uses anything unsupported.</summary>
     public static UniqueIdFormat? Parse(string text, out string fault)

@@ -113,7 +113,15 @@ public sealed class ImportPassTests(ITestOutputHelper output) : IDisposable
 
         ToolResult verified = AdminCommand.Try(node, ["move", "verify", .. withIds]);
         Assert.Equal(3, verified.Output.Split("different: unique-id").Length - 1);
-        node.Admin(["move", "run", .. withIds, "--finish"]);
+
+        // A stopped POP3 server holds up the move only while messages lack their ids.
+        string[] finishWithoutPop3 = ["move", "run", .. source, "--pop3-from", $"{FreePort.OnLoopback()}", "--finish"];
+        ToolResult refused = AdminCommand.Try(node, finishWithoutPop3);
+        Assert.Equal(1, refused.ExitCode);
+        Assert.Contains("unreadable: unique-ids of POP3", refused.Output, StringComparison.Ordinal);
+        node.Admin(["move", "run", .. withIds]);
+        node.Admin(["move", "verify", .. withIds]);
+        node.Admin(finishWithoutPop3);
 
         AssertSame(dovecot, ImapMailbox.Read(dovecot.Imap, User, Dovecot.Password), node);
     }

@@ -21,7 +21,8 @@ internal sealed record PassFolders(
     [property: Description("If true, a pass may not delete anything")] bool IsMoveFinished,
     [property: Description("The user has finished a move, or has logged in here")] bool IsInUse,
     [property: Description("The user is moving here, and cannot use the mailbox yet")] bool IsArriving = false,
-    [property: Description("Why the node refuses corrections now, or null")] string? CorrectionRefusal = null);
+    [property: Description("Why the node refuses corrections now, or null. Only version 0.9.0 refuses them")]
+    string? CorrectionRefusal = null);
 
 internal sealed record MarkedMessage(
     int Folder, long Number, uint Uid, long ModSeq, string Flags, IReadOnlyList<string> Keywords,

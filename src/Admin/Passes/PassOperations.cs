@@ -1,5 +1,4 @@
 using MailCluster.Actors;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
@@ -17,12 +16,11 @@ namespace MailCluster.Admin.Passes;
 /// </summary>
 internal sealed class PassOperations(
     CallerDirectory lookup, IMailStore store, OpenFolders folders, ImportMarkStore marks, MoveStore moveStore,
-    IAnnotationStore annotations, AuditLog auditLog, UpgradeGate gate)
+    IAnnotationStore annotations, AuditLog auditLog)
 {
     public const int ChangesMax = 1000;
 
     private const int MarksPerPage = 5000;
-    private const string Correcting = "Correcting imported mail";
 
     private static readonly Refusal Unavailable =
         new(RefusalKind.Unavailable, "The mailbox cannot be changed now", "Try again.");
@@ -45,7 +43,7 @@ internal sealed class PassOperations(
                 IsMoveFinished(user),
                 IsMoveFinished(user)
                     || !(await moveStore.FilterActiveAsync([user.Id.Value], cancellationToken)).IsEmpty,
-                user.Allows(MailboxAction.Overwrite), await gate.FindRefusalAsync(Correcting, cancellationToken));
+                user.Allows(MailboxAction.Overwrite));
         });
 
     public Task<Outcome<MarkPage>> ListMarksAsync(
@@ -138,11 +136,6 @@ internal sealed class PassOperations(
             if (!user.Allows(MailboxAction.Overwrite))
             {
                 return Refusal.Conflict("The user is not moving here", "Clients rely on the present values.");
-            }
-
-            if (await gate.FindRefusalAsync(Correcting, cancellationToken) is { } upgrading)
-            {
-                return Refusal.Upgrading(upgrading);
             }
 
             using var audit = caller.Audit("mailbox.pass", user);

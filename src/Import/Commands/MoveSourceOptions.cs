@@ -174,7 +174,8 @@ internal sealed class MoveSourceOptions
         {
             AllowsSameSource = arguments.GetValue(_sameSource),
         };
-        var verified = new VerifiedMaildirs(client, pattern, passes.NameOf, arguments.GetRequiredValue(_uidlFormat));
+        var named = format.IsAssumed ? null : arguments.GetRequiredValue(_uidlFormat);
+        var verified = new VerifiedMaildirs(client, pattern, passes.NameOf, named);
         return new(Path.GetFullPath(pattern), () => passes, verified);
     }
 

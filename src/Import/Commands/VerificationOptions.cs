@@ -2,6 +2,7 @@ using System.CommandLine;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Moves;
 using MailCluster.Frontend.Admin;
+using MailCluster.Import.Passes;
 using MailCluster.Import.Verification;
 
 namespace MailCluster.Import.Commands;
@@ -37,7 +38,11 @@ internal sealed class VerificationOptions
 internal sealed class MoveVerifier(AdminClient client, OldServer old, string cache, bool withContent)
 {
     public MailboxVerification Of(string address) =>
-        new(client, old.Verified, address, new(cache, $"{address} {old.Name}"), withContent, TimeProvider.System);
+        new(client, old.Verified, address, new(cache, $"{address} {old.Name}"), withContent, TimeProvider.System)
+        {
+            FindCorrectionRefusal = async cancel =>
+                (await new PassClient(client, TimeProvider.System, address).ListFoldersAsync(cancel)).CorrectionRefusal,
+        };
 
     /// <param name="users">The selected users, including those who have finished their move.</param>
     public async Task<VerificationReport> CompareUsersAsync(

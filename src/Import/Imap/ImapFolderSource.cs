@@ -148,7 +148,17 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
             return [];
         }
 
-        var all = await UniqueIds.ListAsync(cancellationToken);
+        HashSet<string> all;
+        try
+        {
+            all = await UniqueIds.ListAsync(cancellationToken);
+        }
+        catch (SourceFault fault)
+        {
+            // The POP3 server may be stopped for the last pass. The verification decides whether that matters.
+            throw new FolderFault(fault.Message);
+        }
+
         SourceMessage[] others = [.. messages.Where(each => !all.Contains(each.IdHere)).Select(each => each.Message)];
         if (others.Length == 0)
         {

@@ -1,5 +1,4 @@
 using MailCluster.Admin.Passes;
-using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using static System.FormattableString;
 
@@ -52,8 +51,8 @@ internal sealed class CorrectionPass(
     private static string UniqueIdOf(MarkedMessage message) => message.UniqueId ?? Invariant($"{message.Number}");
 
     /// <summary>A pass for which --uidl-format was forgotten must not undo one that had it.</summary>
-    private static bool MayReplaceId(SourceMessage message, string id) =>
-        !message.AssumesUniqueId || UniqueIdFormat.HasDefaultForm(id) || ForeignUniqueId.AsNumber(id) is not null;
+    private static bool MayReplaceId(SourceMessage message, MarkedMessage stored, string wanted) =>
+        !message.AssumesUniqueId || stored.UniqueId is null || UniqueIdFormat.HasDefaultForm(stored.UniqueId, wanted);
 
     private async Task CorrectMessagesAsync(ListedFolder folder)
     {
@@ -79,7 +78,7 @@ internal sealed class CorrectionPass(
             }
 
             var id = ids.GetValueOrDefault(message.Key);
-            id = id != UniqueIdOf(stored) && MayReplaceId(message, UniqueIdOf(stored)) ? id : null;
+            id = id is not null && id != UniqueIdOf(stored) && MayReplaceId(message, stored, id) ? id : null;
             if (id is not null || arrived != stored.Arrived)
             {
                 corrections.Add(new(stored.Number, arrived, id));

@@ -1,4 +1,3 @@
-using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using static System.FormattableString;
 
@@ -11,11 +10,16 @@ namespace MailCluster.Import.Verification;
 internal sealed class AttributeComparison(
     Inventory source, Inventory here, MessageMatching matching, ComparisonRules rules)
 {
+    private const long SecondsPerDay = 24 * 60 * 60;
+
     private string? KnownToClients =>
         here.HasLoggedIn || rules.IsFinished ? "The mailbox has been in use here, so its ids must stay." : null;
 
     public IEnumerable<Difference> Find(List<MessagePair> pairs) =>
-        [.. OfSpecialUses(), .. OfFolderIds(), .. OfDates(pairs), .. OfUids(pairs), .. OfUniqueIds(pairs)];
+    [
+        .. OfSpecialUses(), .. OfFolderIds(), .. OfDates(pairs), .. OfUids(pairs),
+        .. new UniqueIdComparison(source, here, KnownToClients ?? rules.WhyUncorrected).Find(pairs),
+    ];
 
     private static Difference Different(string item, string name, object? theirs, object? ours, string? explanation) =>
         new(Difference.Different, item, name, Invariant($"It is {theirs} at the source and {ours} here."))
@@ -26,10 +30,31 @@ internal sealed class AttributeComparison(
     private static string TextOf(long? date) => Invariant($"{DateTimeOffset.FromUnixTimeSeconds(date ?? 0):u}");
 
     /// <summary>An export cannot have a date before 1970.</summary>
-    private static IEnumerable<Difference> OfDates(List<MessagePair> pairs) =>
-        from pair in pairs
-        where pair is { Source.Date: { } theirs, Here.Date: { } ours } && Math.Max(theirs, 0) != Math.Max(ours, 0)
-        select Different("arrival date", pair.Source.Name, TextOf(pair.Source.Date), TextOf(pair.Here.Date), null);
+    private static bool HasOtherDate(MessagePair pair) =>
+        pair is { Source.Date: { } theirs, Here.Date: { } ours } && Math.Max(theirs, 0) != Math.Max(ours, 0);
+
+    /// <summary>"cp -r" gives a file a new time. Its name still fits the date here.</summary>
+    private static bool HasTimeOfCopy(MessagePair pair) => pair.Source.NamedTime is > 0 and var named
+        && pair.Source.Date - named > SecondsPerDay && pair.Here.Date - named <= SecondsPerDay;
+
+    private IEnumerable<Difference> OfDates(List<MessagePair> pairs)
+    {
+        var byCopied = pairs.Where(HasOtherDate).ToLookup(HasTimeOfCopy);
+        foreach (var (theirs, ours) in byCopied[false])
+        {
+            yield return Different(
+                "arrival date", theirs.Name, TextOf(theirs.Date), TextOf(ours.Date), rules.WhyUncorrected);
+        }
+
+        foreach (var (folder, count) in byCopied[true].CountBy(static pair => pair.Source.Folder))
+        {
+            var detail = Invariant($"{count} are earlier here.");
+            yield return new(Difference.Different, "arrival dates", folder.Name, detail)
+            {
+                Explanation = "The files seem to have been copied without their times. Their names fit the dates here.",
+            };
+        }
+    }
 
     private IEnumerable<Difference> OfSpecialUses() =>
         from pair in matching.Targets
@@ -37,7 +62,8 @@ internal sealed class AttributeComparison(
         group pair by pair.Key.SpecialUse into same
         where !same.Any(static each => FolderMatching.HaveSameUse(each.Key, each.Value))
         let first = same.First()
-        select Different("special use", first.Key.Name, same.Key, first.Value.SpecialUse ?? "none", rules.ByUser);
+        let explanation = rules.ByUser ?? rules.WhyUncorrected
+        select Different("special use", first.Key.Name, same.Key, first.Value.SpecialUse ?? "none", explanation);
 
     private IEnumerable<Difference> OfFolderIds()
     {
@@ -80,26 +106,5 @@ internal sealed class AttributeComparison(
                 && pair.Source.Folder.UidValidity == pair.Here.Folder.UidValidity
             let explanation = merged.Contains(pair.Here.Folder) ? "Several folders were put together." : KnownToClients
             select Different("UID", pair.Source.Name, pair.Source.Uid, pair.Here.Uid, explanation);
-    }
-
-    private IEnumerable<Difference> OfUniqueIds(List<MessagePair> pairs)
-    {
-        var counts = source.Messages.Select(static each => each.UniqueId).OfType<string>()
-            .CountBy(static id => id).ToDictionary();
-        var lacksListed = source.UniqueIds?.Where(static id => ForeignUniqueId.IsValid(id))
-            .Except(here.Messages.Select(static each => each.UniqueId)).Any() == true;
-        foreach (var (theirs, ours) in pairs.Where(static pair => pair.Here.UniqueId is not null))
-        {
-            if (theirs.UniqueId is { } id && id != ours.UniqueId)
-            {
-                var isUsable = ForeignUniqueId.IsValid(id) && counts[id] == 1;
-                var explanation = isUsable ? KnownToClients : "The source's id is not valid, or not unique.";
-                yield return Different("unique-id", theirs.Name, id, ours.UniqueId, explanation);
-            }
-            else if (lacksListed && !source.UniqueIds!.Contains(ours.UniqueId!))
-            {
-                yield return Different("unique-id", theirs.Name, "another", ours.UniqueId, KnownToClients);
-            }
-        }
     }
 }

@@ -59,15 +59,7 @@ internal sealed class ImapInventory(ImapAccount account, Func<CancellationToken,
         }
 
         await ReadAclsAsync(inventory, cancel);
-        if (ListUniqueIds is null)
-        {
-            inventory.AddLeftOut("unique-ids", "of POP3", "Reading them needs --pop3-from.");
-        }
-        else
-        {
-            inventory.UniqueIds = await ListUniqueIds(cancel);
-        }
-
+        await ReadUniqueIdsAsync(inventory, cancel);
         if (readScripts is null)
         {
             inventory.AddLeftOut("scripts", "on the old server", "Reading them needs --sieve-from.");
@@ -162,6 +154,24 @@ internal sealed class ImapInventory(ImapAccount account, Func<CancellationToken,
         return true;
 
         UniqueId[] Rest() => [.. uids.Where(open.ContainsKey).Select(static uid => new UniqueId(uid))];
+    }
+
+    private async Task ReadUniqueIdsAsync(Inventory inventory, CancellationToken cancel)
+    {
+        if (ListUniqueIds is null)
+        {
+            inventory.AddLeftOut("unique-ids", "of POP3", "Reading them needs --pop3-from.");
+            return;
+        }
+
+        try
+        {
+            inventory.UniqueIds = await ListUniqueIds(cancel);
+        }
+        catch (SourceFault fault)
+        {
+            inventory.UniqueIdFault = fault.Message;
+        }
     }
 
     private async Task ReadAclsAsync(Inventory inventory, CancellationToken cancel)

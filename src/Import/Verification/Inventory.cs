@@ -44,6 +44,12 @@ internal sealed class Inventory
     /// <summary>The answer to POP3's UIDL, if the side cannot tell which message has which unique-id.</summary>
     public HashSet<string>? UniqueIds { get; set; }
 
+    /// <summary>Why <see cref="UniqueIds"/> could not be read.</summary>
+    public string? UniqueIdFault { get; set; }
+
+    /// <summary>True if the operator has not named the format of the unique-ids, so that it is a guess.</summary>
+    public bool LacksUniqueIdFormat { get; init; }
+
     /// <summary>Returns false for the entries that a server maintains itself.</summary>
     public static bool IsUserMetadata(string name, bool isOfServer) => name.ToLowerInvariant().Split('/') switch
     {
@@ -124,6 +130,12 @@ internal sealed class InventoryMessage(InventoryFolder folder, uint uid, string 
 
     /// <summary>The POP3 unique-id, or null if it is unknown.</summary>
     public string? UniqueId { get; init; }
+
+    /// <summary>True if Dovecot has saved the unique-id, so that it does not depend on the format.</summary>
+    public bool IsUniqueIdSaved { get; init; }
+
+    /// <summary>The time of delivery in the name of a Maildir file, in Unix seconds, or 0.</summary>
+    public long NamedTime { get; init; }
 
     public bool HasChangedFlags { get; init; }
 

@@ -10,6 +10,12 @@ internal sealed record ComparisonRules(bool WithContent = false, bool Mirrors = 
 {
     /// <summary>Explains a change of the kind that users make, once they work here.</summary>
     public string? ByUser => IsFinished ? "The move is finished, so the user may have changed it here." : null;
+
+    /// <summary>The node's reason for refusing to correct dates, unique-ids and special uses, or null.</summary>
+    public string? CorrectionRefusal { get; init; }
+
+    /// <summary>Explains a difference in those values, if no pass could remove it.</summary>
+    public string? WhyUncorrected => CorrectionRefusal is null ? null : $"No pass can correct it. {CorrectionRefusal}";
 }
 
 /// <summary>Finds the differences between two listings, and decides which are explained. It does no I/O.</summary>

@@ -9,6 +9,9 @@ internal sealed class MailboxVerification(
     /// <summary>This many messages are downloaded to find out whether a server estimates sizes.</summary>
     private const int SizeSamples = 50;
 
+    /// <summary>Asks the node for the <see cref="ComparisonRules.CorrectionRefusal"/>.</summary>
+    public required Func<CancellationToken, Task<string?>> FindCorrectionRefusal { get; init; }
+
     /// <summary>The caller decides when it is loaded, saved and deleted.</summary>
     public DigestCache Cache => cache;
 
@@ -18,7 +21,10 @@ internal sealed class MailboxVerification(
     /// <exception cref="SourceFault">The old mailbox as a whole cannot be read.</exception>
     public async Task<VerificationReport> RunAsync(bool mirrors, bool isFinished, CancellationToken cancel)
     {
-        var rules = new ComparisonRules(withContent, mirrors, isFinished);
+        var rules = new ComparisonRules(withContent, mirrors, isFinished)
+        {
+            CorrectionRefusal = await FindCorrectionRefusal(cancel),
+        };
         var ofSettings = (await source.CompareSettingsAsync(address, cancel)).ConvertAll(each =>
             each.Kind == Difference.Unreadable ? each : each with { Explanation = each.Explanation ?? rules.ByUser });
         return await RunAsync(rules, ofSettings, cancel);

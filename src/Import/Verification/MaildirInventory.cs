@@ -8,14 +8,17 @@ using MailCluster.Shared.Mailboxes.Folders;
 namespace MailCluster.Import.Verification;
 
 /// <summary>Reads a Maildir. It measures each file, because the sizes in file names can be wrong.</summary>
-internal sealed partial class MaildirInventory(string root, string uidlFormat) : IInventoryReader
+/// <param name="uidlFormat">Dovecot's pop3_uidl_format, or null if the operator has not named it.</param>
+internal sealed partial class MaildirInventory(string root, string? uidlFormat) : IInventoryReader
 {
+    private const string DefaultUidlFormat = "%08Xu%08Xv";
+
     /// <summary>The present files of a folder by their names without flags, once one of them was renamed.</summary>
     private (InventoryFolder? Folder, ILookup<string, string>? Files) _relisted;
 
     public Task<Inventory> ListAsync(CancellationToken cancel)
     {
-        var inventory = MaildirTree.IsFolder(root) ? new Inventory()
+        var inventory = MaildirTree.IsFolder(root) ? new Inventory { LacksUniqueIdFormat = uidlFormat is null }
             : throw new SourceFault($"{root} is not a Maildir, or cannot be read.");
         var (walk, guids) = (new MaildirTree(root, inventory), new List<(string? Guid, string Folder)>());
         walk.Run();
@@ -70,18 +73,29 @@ internal sealed partial class MaildirInventory(string root, string uidlFormat) :
 
     private static List<ListedRights>? ReadAcl(Inventory inventory, InventoryFolder folder)
     {
-        if (!File.Exists(Path.Combine(folder.Path, "dovecot-acl")))
+        var path = Path.Combine(folder.Path, "dovecot-acl");
+        if (!File.Exists(path))
         {
             return null;
         }
 
+        string[] lines;
+        try
+        {
+            lines = ReadLines(path);
+        }
+        catch (Exception fault) when (MaildirTree.IsFileFault(fault))
+        {
+            inventory.AddLeftOut("rights", folder.Name, fault.Message);
+            return null;
+        }
+
         List<ListedRights> entries = [];
-        var lines = Lines(inventory, folder.Path, "dovecot-acl").Select(static line => line.Trim());
-        foreach (var line in lines.Where(static line => line is [not '#', ..]))
+        foreach (var line in lines.Select(static line => line.Trim()).Where(static line => line is [not '#', ..]))
         {
             if (ListedRights.OfLine(line) is not { } entry)
             {
-                inventory.AddUnreadable("rights", folder.Name, $"dovecot-acl has the invalid line \"{line}\".");
+                inventory.AddLeftOut("rights", folder.Name, $"dovecot-acl has the invalid line \"{line}\".");
                 return null;
             }
 
@@ -97,7 +111,7 @@ internal sealed partial class MaildirInventory(string root, string uidlFormat) :
         var guid = Array.Find(fields, static field => field is ['G', _, ..])?[1..];
         return Array.Find(fields, static field => field.StartsWith('P'))?[1..] switch
         {
-            null => UidlVariable().Replace(uidlFormat, Expand),
+            null => UidlVariable().Replace(uidlFormat ?? DefaultUidlFormat, Expand),
             "" => file,
             var saved => saved,
         };
@@ -143,6 +157,8 @@ internal sealed partial class MaildirInventory(string root, string uidlFormat) :
                 Date = new DateTimeOffset(same.Key.Time, TimeSpan.Zero).ToUnixTimeSeconds(),
                 UniqueId = fields is not null && folder.Path == root
                     ? UniqueIdOf(fields, folder.UidValidity, same.Key.Name) : null,
+                IsUniqueIdSaved = fields?.Any(static field => field.StartsWith('P')) == true,
+                NamedTime = NumberOf(string.Concat(first.Name.TakeWhile(char.IsAsciiDigit))),
             };
     }
 
@@ -162,12 +178,14 @@ internal sealed partial class MaildirInventory(string root, string uidlFormat) :
     private static uint NumberOf(string? text) =>
         uint.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
+    private static string[] ReadLines(string path) => MaildirTree.HasContent(path) ? File.ReadAllLines(path) : [];
+
     private static string[] Lines(Inventory inventory, string directory, string name)
     {
         var path = Path.Combine(directory, name);
         try
         {
-            return MaildirTree.HasContent(path) ? File.ReadAllLines(path) : [];
+            return ReadLines(path);
         }
         catch (Exception fault) when (MaildirTree.IsFileFault(fault))
         {

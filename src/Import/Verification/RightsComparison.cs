@@ -27,37 +27,7 @@ internal sealed class RightsComparison(
         List<Difference> found = [];
         foreach (var (folder, target) in targets.Where(static pair => pair.Key.Acl is not null))
         {
-            var entries = folder.Acl!.Select(WithNameHere)
-                .Where(entry => !entry.IsOwner && !entry.Name.Equals(address, StringComparison.OrdinalIgnoreCase))
-                .ToList();
-            var theirs = entries.Where(static entry => !entry.Denies).ToLookup(static entry => entry.Name);
-            var ours = shares[target.Name].ToLookup(static share => share.Grantee.ToLowerInvariant(), RightsOf);
-            foreach (var grantee in theirs.Select(same => same.Key).Union(ours.Select(same => same.Key)))
-            {
-                var denied = Sum(entries.Where(each => each.Denies && each.Name == grantee), each => each.Rights);
-                var there = Sum(theirs[grantee], static grant => grant.Rights) & ~denied;
-                var here = ours[grantee].FirstOrDefault();
-                if (there == here)
-                {
-                    continue;
-                }
-
-                var certain = Sum(
-                    theirs[grantee], grant => grant.Rights & ~Sum(entries, other => other.MayTakeFrom(grant)));
-                var exists = here != AccessRights.None || await ExistsAsync(grantee, cancel);
-                var detail =
-                    $"They are ({RightsText.Format(there)}) at the source and ({RightsText.Format(here)}) here.";
-                found.Add(new(Difference.Different, "rights", $"{folder.Name}, {grantee}", detail)
-                {
-                    Explanation = exists switch
-                    {
-                        false => "The tenant has no such user or group.",
-                        _ when sources[target] > 1 && there.HasFlag(here) => "Several folders were put together.",
-                        _ when there.HasFlag(here) && here.HasFlag(certain) => "Another entry may restrict them there.",
-                        _ => rules.ByUser,
-                    },
-                });
-            }
+            found.AddRange(await CompareAsync(folder, shares[target.Name], isMerged: sources[target] > 1, cancel));
         }
 
         return found;
@@ -68,6 +38,56 @@ internal sealed class RightsComparison(
 
     private static AccessRights Sum(IEnumerable<ListedRights> entries, Func<ListedRights, AccessRights> rightsOf) =>
         entries.Aggregate(AccessRights.None, (sum, entry) => sum | rightsOf(entry));
+
+    private async Task<List<Difference>> CompareAsync(
+        InventoryFolder folder, IEnumerable<ShareView> shares, bool isMerged, CancellationToken cancel)
+    {
+        var entries = folder.Acl!.Select(WithNameHere)
+            .Where(entry => !entry.IsOwner && !entry.Name.Equals(address, StringComparison.OrdinalIgnoreCase))
+            .ToList();
+        var theirs = entries.Where(static entry => !entry.Denies).ToLookup(static entry => entry.Name);
+        var ours = shares.ToLookup(static share => share.Grantee.ToLowerInvariant(), RightsOf);
+        List<Difference> found = [];
+
+        // The rights of the entries that could not be imported. The source's grantees come first, so it is complete
+        // when a share is judged that only this server has.
+        List<AccessRights> notImported = [];
+        foreach (var grantee in theirs.Select(same => same.Key).Union(ours.Select(same => same.Key)))
+        {
+            var denied = Sum(entries.Where(each => each.Denies && each.Name == grantee), each => each.Rights);
+            var there = Sum(theirs[grantee], static grant => grant.Rights) & ~denied;
+            var here = ours[grantee].FirstOrDefault();
+            if (there == here)
+            {
+                continue;
+            }
+
+            var certain = Sum(theirs[grantee], grant => grant.Rights & ~Sum(entries, each => each.MayTakeFrom(grant)));
+            var isReduced = there.HasFlag(here) && here.HasFlag(certain);
+            var exists = here != AccessRights.None || await ExistsAsync(grantee, cancel);
+            var mayStandIn = !theirs.Contains(grantee) && (here & denied) == AccessRights.None
+                && notImported.Exists(rights => rights.HasFlag(here));
+            if (!exists || (isReduced && !theirs[grantee].Any(static grant => grant.IsUser)))
+            {
+                notImported.Add(there);
+            }
+
+            var detail = $"They are ({RightsText.Format(there)}) at the source and ({RightsText.Format(here)}) here.";
+            found.Add(new(Difference.Different, "rights", $"{folder.Name}, {grantee}", detail)
+            {
+                Explanation = exists switch
+                {
+                    false => "The tenant has no such user or group.",
+                    _ when isMerged && there.HasFlag(here) => "Several folders were put together.",
+                    _ when isReduced => "Another entry may restrict them there.",
+                    _ when mayStandIn => "An entry of the source may give them under another name, or by a group.",
+                    _ => rules.ByUser,
+                },
+            });
+        }
+
+        return found;
+    }
 
     private ListedRights WithNameHere(ListedRights entry)
     {

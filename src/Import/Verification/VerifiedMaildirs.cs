@@ -8,7 +8,7 @@ namespace MailCluster.Import.Verification;
 /// <summary>The Maildirs that a path with %u, %n and %d names.</summary>
 /// <param name="pathOf">Returns the path for an address.</param>
 internal sealed partial class VerifiedMaildirs(
-    AdminClient client, string pattern, Func<string, string> pathOf, string uidlFormat) : IVerifiedSource
+    AdminClient client, string pattern, Func<string, string> pathOf, string? uidlFormat) : IVerifiedSource
 {
     public IInventoryReader Open(string address) => new MaildirInventory(pathOf(address), uidlFormat);
 

@@ -239,26 +239,104 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_copy_without_file_times_does_not_replace_the_true_dates()
+    public async Task A_copy_without_file_times_neither_replaces_the_true_dates_nor_stops_the_move()
     {
         Write("cur/1735689600.old:2,", Text("new year"));
         await HoldAndRunAsync();
         File.SetLastWriteTimeUtc($"{Root}/cur/1735689600.old:2,", DateTime.UnixEpoch.AddYears(56));
 
-        await node.RefusedAsync("Unexplained differences: 1.", $"move run {Ann} {Source} --finish");
+        Assert.Empty(await VerifyAsync());
+        TenantMove.Has("copied without their times", (await FinishAsync()).ToString());
+
+        Assert.All(await node.DescribeAsync(Ann), static line => TenantMove.Has(" 1735689600 ", line));
     }
 
     [Fact]
-    public async Task Other_POP3_ids_are_corrected_but_not_by_a_forgotten_option()
+    public async Task A_date_that_the_name_of_the_file_does_not_confirm_is_reported()
+    {
+        Write("cur/1600000000.old:2,", Text("older"));
+        await HoldAndRunAsync();
+        File.SetLastWriteTimeUtc($"{Root}/cur/1600000000.old:2,", DateTime.UnixEpoch.AddYears(56));
+
+        Assert.Equal(["different arrival date INBOX, cur/1600000000.old:2,"], await VerifyAsync());
+    }
+
+    [Theory]
+    [InlineData("%f")]
+    [InlineData("%v.%u")]
+    [InlineData("%u")]
+    [InlineData("%08Xv%08Xu")]
+    [InlineData("%v%06u")]
+    public async Task POP3_ids_are_neither_compared_nor_replaced_without_their_format(string format)
+    {
+        await node.OkAsync($"move hold {Ann} --force");
+        await node.OkAsync($"move run {Ann} {Source} --uidl-format {format}");
+
+        TenantMove.Has("--uidl-format", await node.OkAsync($"move verify {Ann} {Source}"));
+        Assert.Equal(5, (await VerifyAsync("--uidl-format", "%08Xu%08Xv")).Length);
+        await FinishAsync();
+
+        var verified = await node.OkAsync($"move verify {Ann} {Source} --uidl-format {format}");
+        Assert.DoesNotContain("unique-id", verified, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Other_POP3_ids_are_reported_and_corrected_with_their_format()
     {
         await HoldAndRunAsync();
         Assert.Equal(5, (await VerifyAsync("--uidl-format", "%v.%u")).Length);
 
         await node.OkAsync($"move run {Ann} {Source} --uidl-format %v.%u");
-        await node.RefusedAsync("Unexplained differences: 5.", $"move run {Ann} {Source} --finish");
 
         Assert.Empty(await VerifyAsync("--uidl-format", "%v.%u"));
         await FinishAsync("--uidl-format", "%08Xu%08Xv");
+    }
+
+    [Theory]
+    [InlineData("", "3 V1719400009 N6\n1 :1.old\n")]
+    [InlineData("--uidl-format %f", "3 V1719400000 N6\n1 Psaved :1.old\n")]
+    public async Task A_POP3_id_is_compared_without_the_option_if_it_is_saved_or_has_the_default_format(
+        string options, string list)
+    {
+        await node.OkAsync($"move hold {Ann} --force");
+        await node.OkAsync($"move run {Ann} {Source} {options}".TrimEnd());
+        Write("dovecot-uidlist", list + "2 :2.old\n3 :3.old\n4 :4.old\n5 :5.old\n");
+
+        Assert.Contains("different unique-id INBOX, cur/1.old:2,", await VerifyAsync());
+        Assert.Equal(0, (int)(await FinishAsync())["unexplained"]!);
+    }
+
+    [Fact]
+    public async Task POP3_ids_that_no_pass_was_asked_to_keep_are_compared_only_on_request()
+    {
+        File.AppendAllText($"{Root}/dovecot-uidlist", "1 Psaved :1.old\n");
+        await node.OkAsync($"import maildir {Root} --mailbox {Ann}");
+
+        Assert.Empty(await VerifyAsync());
+        Assert.Equal(5, (await VerifyAsync("--uidl-format", "%08Xu%08Xv")).Length);
+    }
+
+    [Fact]
+    public async Task Differences_that_the_node_cannot_correct_are_explained_and_the_mailbox_opens()
+    {
+        await HoldAndRunAsync();
+        File.SetLastWriteTimeUtc($"{Root}/cur/4.old:2,", DateTime.UnixEpoch.AddYears(50));
+        File.AppendAllText($"{Root}/dovecot-uidlist", "1 Psaved :1.old\n");
+        Write(".Work/mailcluster-folder", "name Work\nuse \\Sent\n");
+        Assert.Equal(3, (await VerifyAsync()).Length);
+        await using var upgrading = await UpgradingNode.StartAsync(node.Running);
+
+        Write(".Work/dovecot-uidlist", "3 V1719400001 N90\n1 :1.old\n2 :2.old\n");
+        var verified = await upgrading.RunAsync($"move verify {Ann} {Source}");
+        var finished = await upgrading.RunAsync($"move run {Ann} {Source} --finish");
+
+        TenantMove.Has("Unexplained differences: 1.", verified.Error);
+        TenantMove.Has("different: UIDNEXT Work", verified.Output);
+        Assert.True(finished.Code == 0, finished.Output + finished.Error);
+        Assert.All(
+            (string[])["arrival date", "unique-id", "special use"],
+            item => Assert.Matches($"explained: {item} .*{UpgradingNode.Refusal}", finished.Output));
+        Assert.Contains("\tfinished\t", await node.OkAsync($"move status {Ann}"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -324,6 +402,35 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
 
         Assert.Contains($"different rights INBOX, bob@{_domain}", await VerifyAsync());
         await FinishAsync();
+    }
+
+    [Fact]
+    public async Task Rights_are_not_compared_with_an_invalid_list()
+    {
+        Write("dovecot-acl", "user=bob lr\n");
+        await HoldAndRunAsync();
+        Write("dovecot-acl", "user=bob lr\nnonsense\n");
+
+        Assert.Empty(await VerifyAsync());
+        TenantMove.Has("the invalid line", (await FinishAsync()).ToString());
+    }
+
+    [Theory]
+    [InlineData("user=robert lr\n", "lr", true)]
+    [InlineData("group=staff lrs\n", "lr", true)]
+    [InlineData("anyone lr\n-user=gone r\n", "lr", true)]
+    [InlineData("user=robert lr\n", "lrw", false)]
+    [InlineData("anyone lr\n", "lr", false)]
+    [InlineData("anyone lr\n-user=bob r\n", "lr", false)]
+    public async Task A_share_may_stand_in_for_an_entry_that_could_not_be_imported(
+        string acl, string rights, bool isExplained)
+    {
+        Write("dovecot-acl", acl);
+        await HoldAndRunAsync();
+
+        await node.OkAsync($"share add {Ann} bob@{_domain} --folder INBOX --rights {rights}");
+
+        Assert.Equal(isExplained ? [] : [$"different rights INBOX, bob@{_domain}"], await VerifyAsync());
     }
 
     [Fact]
