@@ -29,5 +29,5 @@ fi
 [[ $("$program" version) == *"$version"* ]] || refuse "$program is not version $version."
 grep '^appVersion:' "$chart/Chart.yaml" | grep -qwF "$version" || refuse "$chart is not the chart of $version."
 
-export MAILCLUSTER_RECORD=$version MAILCLUSTER_RECORD_PROGRAM=$program MAILCLUSTER_RECORD_CHART=$chart
+export MAILCLUSTER_RECORD_RELEASE=$version MAILCLUSTER_RECORD_PROGRAM=$program MAILCLUSTER_RECORD_CHART=$chart
 ./test.sh --group upgrades --group kubernetes --filter their_recorded

@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.Formats.Tar;
-using System.IO.Compression;
 using MailCluster.Frontend.Commands;
 using MailCluster.Integration.Support;
 using MailCluster.Storage.Upgrades;
@@ -92,22 +90,13 @@ public sealed class RecordedCallTests
         UpgradeWitness.Configure(settings, hosts);
         if (part.Split(OnStore) is [_, var version])
         {
-            Unpack(version, settings);
+            StoredDataTests.Unpack(version, "sqlite", workplace.DataDirectory);
+            settings.SeedUsers = 0;
         }
 
         using Node node = Node.Start(settings);
         CallPlayer player = new(node, settings) { IsRecording = isRecording };
         return [.. calls.Select(player.Play)];
-    }
-
-    /// <summary>Gives the node a store that a release wrote, so that a later release starts with an upgrade.</summary>
-    private static void Unpack(string version, NodeSettings settings)
-    {
-        using FileStream file = File.OpenRead(StoredFile(version, "sqlite.tar.gz"));
-        using GZipStream archive = new(file, CompressionMode.Decompress);
-        DirectoryInfo data = Directory.CreateDirectory(settings.Workplace.DataDirectory);
-        TarFile.ExtractToDirectory(archive, data.FullName, overwriteFiles: false);
-        settings.SeedUsers = 0;
     }
 
     /// <summary>Returns each command of the top level, and each group below one, such as "domain key".</summary>
@@ -134,7 +123,4 @@ public sealed class RecordedCallTests
         from line in File.ReadLines(Path.Combine(folder, "names.txt"))
         where line.StartsWith("command ", StringComparison.Ordinal)
         select line["command ".Length..];
-
-    private static string StoredFile(string version, string name) =>
-        Path.Combine(Programs.Root, "tests/Integration/Stored", version, name);
 }

@@ -34,6 +34,10 @@ public sealed record CallResult(string Call, int Status, IReadOnlyList<string> O
     private static IEnumerable<string> Values(string path, JsonNode? node) => node switch
     {
         JsonObject fields => fields.SelectMany(field => Values($"{path}.{field.Key}", field.Value)),
+
+        // A later version may add warnings, so neither their position nor their number counts.
+        JsonArray warnings when path.EndsWith(".warnings", StringComparison.Ordinal) =>
+            warnings.Select(warning => $"{path} has {warning?.ToJsonString()}"),
         JsonArray items => items.SelectMany((item, at) => Values($"{path}[{at}]", item))
             .Append($"{path} has {items.Count} items"),
         _ => [$"{path} = {node?.ToJsonString() ?? "null"}"],

@@ -16,7 +16,7 @@ public sealed class RecordedScript
 
     /// <summary>The release that tests/Recorded/record.sh is recording, or null.</summary>
     public static Version? ReleaseToRecord =>
-        Environment.GetEnvironmentVariable("MAILCLUSTER_RECORD") is { Length: > 0 } name ? Version.Parse(name) : null;
+        Environment.GetEnvironmentVariable("MAILCLUSTER_RECORD_RELEASE") is { Length: > 0 } name ? Version.Parse(name) : null;
 
     public string Folder { get; }
 

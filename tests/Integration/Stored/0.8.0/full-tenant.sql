@@ -1,4 +1,4 @@
--- Completes the tenant of calls.txt with the rows that otherwise take a directory server or a person's own login.
+-- Completes the tenant of the recorded script with the rows that otherwise take a directory server or a person's own login.
 UPDATE account SET directory_key = 'guid', directory_suspended = 1, directory_no_login = 1, contained = 1, is_shared =
     1, copies_sent = 1, must_change_password = 1, retention_days = 400 WHERE folded = 'dee' AND tenant = (SELECT id
     FROM tenant WHERE name = 'full.test');
