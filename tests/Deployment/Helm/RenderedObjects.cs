@@ -8,7 +8,7 @@ namespace MailCluster.Deployment.Helm;
 /// <summary>Writes a chart's objects so that those of two releases can be compared value by value.</summary>
 internal static partial class RenderedObjects
 {
-    /// <summary>A later release may add to these lists. In all others, such as ports, an addition is a change.</summary>
+    /// <summary>A later release may add to these lists. In the others, an addition is a change.</summary>
     private static readonly string[] OpenLists = ["env", "volumes", "volumeMounts"];
 
     /// <summary>Returns a line of JSON for each object. The chart's version and hashes become 0.</summary>
@@ -30,12 +30,14 @@ internal static partial class RenderedObjects
         JsonValue text when key == "mailcluster.json" => JsonNode.Parse(text.Text()),
         JsonObject fields => new JsonObject(fields.Select(field => Field(field.Key, Simplify(field.Key, field.Value)))),
         JsonArray items when OpenLists.Contains(key) =>
-            new JsonObject(items.Select(item => Field((item!["mountPath"] ?? item["name"]).Text(), Simplify("", item)))),
+            new JsonObject(items.Select(item => Field(ItemName(item!), Simplify("", item)))),
         JsonArray items when key == "ports" =>
             new JsonObject(items.Select(item => Field(PortName(item!), item!.DeepClone()))) { ["count"] = items.Count },
         JsonArray items => new JsonArray([.. items.Select(item => Simplify("", item))]),
         _ => node?.DeepClone(),
     };
+
+    private static string ItemName(JsonNode item) => (item["mountPath"] ?? item["name"]).Text();
 
     private static string PortName(JsonNode port) => port["name"]?.Text() ?? $"{port["port"]}/{port["protocol"]}";
 

@@ -34,7 +34,7 @@ internal sealed partial class CallPlayer
 
     public static RecordedScript Script { get; } = new(Programs.Root, "calls");
 
-    /// <summary>Runs the commands of the host and the tenant with the node's program instead of this version's.</summary>
+    /// <summary>Runs admin commands with the node's program instead of this version's.</summary>
     public bool IsRecording { get; init; }
 
     private string HostTokenFile => (string?)_settings.Root["Http"]!["AdminTokenFile"]

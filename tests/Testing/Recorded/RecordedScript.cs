@@ -16,7 +16,9 @@ public sealed class RecordedScript
 
     /// <summary>The release that tests/Recorded/record.sh is recording, or null.</summary>
     public static Version? ReleaseToRecord =>
-        Environment.GetEnvironmentVariable("MAILCLUSTER_RECORD_RELEASE") is { Length: > 0 } name ? Version.Parse(name) : null;
+        Environment.GetEnvironmentVariable("MAILCLUSTER_RECORD_RELEASE") is { Length: > 0 } name
+            ? Version.Parse(name)
+            : null;
 
     public string Folder { get; }
 
@@ -38,8 +40,11 @@ public sealed class RecordedScript
         ResultFile.Read(FileOf(release)).GetValueOrDefault(part, []);
 
     /// <summary>Whether the release's results are for exactly the calls that the part has now.</summary>
-    public bool IsRecorded(string part, Version release) =>
-        CallsOf(part, release).Select(call => call.Name).SequenceEqual(ResultsOf(part, release).Select(one => one.Call));
+    public bool IsRecorded(string part, Version release)
+    {
+        var recorded = ResultsOf(part, release).Select(result => result.Call);
+        return CallsOf(part, release).Select(call => call.Name).SequenceEqual(recorded);
+    }
 
     public void Save(string part, Version release, List<CallResult> results)
     {
