@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
@@ -81,10 +82,15 @@ internal static class UserImport
                 domain.Line, $"{domain.Name} is not one of your active domains; add and verify it first"))]);
         }
 
-        if ((await FindTerminatedAsync(session, plan).ConfigureAwait(false)
-            ?? await HoldPlansAsync(session, import).ConfigureAwait(false)) is { } fault)
+        if (await FindTerminatedAsync(session, plan).ConfigureAwait(false) is { } fault)
         {
             return new ImportResult(0, 0, 0, 0, [fault]);
+        }
+
+        if (await HoldPlansAsync(session, [.. import.Users.Where(user => !plan.Skips(user))]).ConfigureAwait(false)
+            is [_, ..] unknown)
+        {
+            return new ImportResult(0, 0, 0, 0, unknown);
         }
 
         foreach (var tenant in plan.Domains.Select(domain => Folded.Tenant(plan.TenantOf(domain))).Distinct())
@@ -225,7 +231,8 @@ internal static class UserImport
     private static async ValueTask<DomainRecord> WriteAsync(
         ISqlSession session, DirectoryImport import, PlannedDomain domain, string tenant, DateTimeOffset now)
     {
-        var record = domain.Record ?? await session.InsertDomainAsync(tenant, domain.Name, now).ConfigureAwait(false);
+        var record = domain.Record
+            ?? await session.InsertDomainAsync(tenant, domain.Name, import.AddedBy, now).ConfigureAwait(false);
 
         // Only the postmaster can exist already: it came with the domain and has no password yet.
         var users = domain.NewUsers.ToLookup(user => domain.Users.ContainsKey(Folded.LocalPart(user.LocalPart)));
@@ -254,7 +261,7 @@ internal static class UserImport
                     QuotaOf(user, Party.Host), OwnStorageOctets: QuotaOf(user, Party.Tenant),
                     DisplayName: user.DisplayName, MustChangePassword: user.MustChangePassword, Plan: user.Plan,
                     Imported: RecordOf(user))),
-            now).ConfigureAwait(false);
+            import.AddedBy, now).ConfigureAwait(false);
         await session.InsertAliasesAsync(
             record.Id, domain.NewAliases.Select(static alias => (alias.LocalPart, alias.Targets)))
             .ConfigureAwait(false);
@@ -276,18 +283,22 @@ internal static class UserImport
         long? QuotaOf(ImportedUser user, Party party) => party == import.QuotasBy ? user.StorageOctets : null;
     }
 
-    private static async ValueTask<ImportFault?> HoldPlansAsync(ISqlSession session, DirectoryImport import)
+    /// <summary>Returns a fault for each user whose plan does not exist.</summary>
+    private static async ValueTask<ImmutableArray<ImportFault>> HoldPlansAsync(
+        ISqlSession session, ImportedUser[] users)
     {
-        foreach (var user in import.Users.Where(static user => user.Plan is not null)
-            .DistinctBy(static user => user.Plan))
+        string[] names = [.. users.Select(static user => SpoolText.Storable(user.Plan)).OfType<string>().Distinct()];
+        if (names is [])
         {
-            if (!await PlanStore.HoldAsync(session, user.Plan).ConfigureAwait(false))
-            {
-                return new(user.Line, $"there is no plan {user.Plan}");
-            }
+            return [];
         }
 
-        return null;
+        var held = (await PlanStore.HoldAllAsync(session, names).ConfigureAwait(false)).ToHashSet();
+        return
+        [
+            .. users.Where(user => user.Plan is not null && !held.Contains(user.Plan))
+                .Select(static user => new ImportFault(user.Line, $"there is no plan {user.Plan}")),
+        ];
     }
 
     /// <summary>Users who are imported into a terminated tenant would be erased with it.</summary>
