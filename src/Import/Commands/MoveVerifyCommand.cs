@@ -68,7 +68,7 @@ internal sealed class MoveVerifyCommand(Terminal terminal, AdminTarget target)
         try
         {
             var verification = verifier.Of(address);
-            var report = await verification.RunAsync(mirrors, isFinished, cancellationToken);
+            var report = await verification.RunAsync(mirrors, isFinished, followsPass: false, cancellationToken);
             if (!isFinished && verification.Cache.Save() is { } problem)
             {
                 await _progress.WriteLineAsync($"Warning: --cache cannot be written: {problem}");

@@ -11,6 +11,9 @@ internal sealed record ComparisonRules(bool WithContent = false, bool Mirrors = 
     /// <summary>Explains a change of the kind that users make, once they work here.</summary>
     public string? ByUser => IsFinished ? "The move is finished, so the user may have changed it here." : null;
 
+    /// <summary>True if a pass has just carried over what the source has changed.</summary>
+    public bool FollowsPass { get; init; }
+
     /// <summary>The node's reason for refusing to correct dates, unique-ids and special uses, or null.</summary>
     public string? CorrectionRefusal { get; init; }
 

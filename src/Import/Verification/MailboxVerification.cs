@@ -19,10 +19,12 @@ internal sealed class MailboxVerification(
     public Task<VerificationReport> PrepareAsync(CancellationToken cancel) => RunAsync(new(withContent), [], cancel);
 
     /// <exception cref="SourceFault">The old mailbox as a whole cannot be read.</exception>
-    public async Task<VerificationReport> RunAsync(bool mirrors, bool isFinished, CancellationToken cancel)
+    public async Task<VerificationReport> RunAsync(
+        bool mirrors, bool isFinished, bool followsPass, CancellationToken cancel)
     {
         var rules = new ComparisonRules(withContent, mirrors, isFinished)
         {
+            FollowsPass = followsPass,
             CorrectionRefusal = await FindCorrectionRefusal(cancel),
         };
         var ofSettings = (await source.CompareSettingsAsync(address, cancel)).ConvertAll(each =>

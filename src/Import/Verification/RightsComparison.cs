@@ -65,8 +65,8 @@ internal sealed class RightsComparison(
             var certain = Sum(theirs[grantee], grant => grant.Rights & ~Sum(entries, each => each.MayTakeFrom(grant)));
             var isReduced = there.HasFlag(here) && here.HasFlag(certain);
             var exists = here != AccessRights.None || await ExistsAsync(grantee, cancel);
-            var mayStandIn = !theirs.Contains(grantee) && (here & denied) == AccessRights.None
-                && notImported.Exists(rights => rights.HasFlag(here));
+            var isOnlyHere = !theirs.Contains(grantee) && (here & denied) == AccessRights.None;
+            var mayStandIn = isOnlyHere && notImported.Exists(rights => rights.HasFlag(here));
             if (!exists || (isReduced && !theirs[grantee].Any(static grant => grant.IsUser)))
             {
                 notImported.Add(there);
@@ -81,6 +81,7 @@ internal sealed class RightsComparison(
                     _ when isMerged && there.HasFlag(here) => "Several folders were put together.",
                     _ when isReduced => "Another entry may restrict them there.",
                     _ when mayStandIn => "An entry of the source may give them under another name, or by a group.",
+                    _ when isOnlyHere && rules.FollowsPass => "They were given here, which a pass does not undo.",
                     _ => rules.ByUser,
                 },
             });

@@ -434,6 +434,19 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_share_that_was_given_here_does_not_stop_the_last_pass_unless_the_source_denies_it()
+    {
+        Write("dovecot-acl", "-user=bob r\n");
+        await HoldAndRunAsync();
+        await node.OkAsync($"share add {Ann} bob@{_domain} --folder INBOX");
+        await node.RefusedAsync("Unexplained differences: 1.", $"move run {Ann} {Source} --finish");
+
+        Write("dovecot-acl", "");
+
+        TenantMove.Has("They were given here", (await FinishAsync()).ToString());
+    }
+
+    [Fact]
     public async Task A_special_use_that_the_source_declares_later_is_reported_and_corrected()
     {
         await HoldAndRunAsync();
