@@ -121,7 +121,8 @@ internal sealed class ScimUserWriter(ISqlEngine engine, RenameStore renames, Tim
         if (outcome is null)
         {
             await session.InsertAccountsAsync(
-                domain, [new(name, DisplayName: PersonName.Clean(wanted.DisplayName))], Party.Provider, time.GetUtcNow())
+                domain, [new(name, DisplayName: PersonName.Clean(wanted.DisplayName))], Party.Provider,
+                time.GetUtcNow())
                 .ConfigureAwait(false);
         }
         else if (outcome != ScimOutcome.Done)
