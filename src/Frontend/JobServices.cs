@@ -1,12 +1,20 @@
 using System.Diagnostics.Metrics;
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Profiles;
+using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Jobs;
 using MailCluster.Admin.Nodes;
+using MailCluster.Frontend.Edge.Sessions;
+using MailCluster.Remote.Smtp;
+using MailCluster.Storage.Bodies;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores.SingleSignOn;
 
 namespace MailCluster.Frontend;
 
@@ -42,5 +50,29 @@ internal static class JobServices
             JobMetrics.Observe(provider.GetRequiredService<IMeterFactory>(), runner);
             return runner;
         });
+        services.AddSingleton(CollectBackgroundWork);
+    }
+
+    private static BackgroundWork CollectBackgroundWork(IServiceProvider node)
+    {
+        PendingWork[] pending =
+        [
+            node.GetRequiredService<AppPasswordUses>().Pending,
+            node.GetRequiredService<BodyStorage>().Prefetches,
+            node.GetRequiredService<FailedLogins>().Pending,
+            node.GetRequiredService<LoginWatch>().Pending,
+            node.GetRequiredService<ProviderUse>().Pending,
+            node.GetRequiredService<SendingPolicy>().Pending,
+            node.GetRequiredService<SmtpTransport>().Prefetches,
+            node.GetRequiredService<UsersWithoutKeys>().Pending,
+        ];
+        Func<Task>[] flushes =
+        [
+            () => node.GetRequiredService<MailTrace>().FlushAsync(CancellationToken.None),
+            node.GetRequiredService<ActivityRecorder>().FlushAsync,
+            node.GetRequiredService<LoginRecorder>().FlushAsync,
+            node.GetRequiredService<SentRecorder>().FlushAsync,
+        ];
+        return new(node.GetRequiredService<JobRunner>(), pending, flushes);
     }
 }

@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using MailCluster.Actors.Jobs;
 using MailCluster.NodeHost;
 
 /// <summary>
@@ -11,7 +12,7 @@ using MailCluster.NodeHost;
 /// NodeProcess in tests/Integration writes the requests to standard input, one per line. A JSON array of a working
 /// directory and arguments runs the entry point. "drain" sends that run one SIGTERM, and "stop" sends more until it
 /// ends. Both keep the process, and are answered with "-- stopped". If a run fails or ends in any other way, the
-/// process exits with its code.
+/// process exits with its code. "idle" waits for the node's background work, and is answered with "-- idle".
 /// </remarks>
 internal static partial class StartupHook
 {
@@ -33,11 +34,17 @@ internal static partial class StartupHook
                 Signalled.Release();
             }
         });
+        using HostWatch hosts = new();
         using var requests = new StreamReader(Console.OpenStandardInput());
         while (requests.ReadLine() is { } request)
         {
             Thread run = Start(request);
             string? end = requests.ReadLine();
+            for (; end == "idle"; end = requests.ReadLine())
+            {
+                _ = ReportIdleAsync(hosts);
+            }
+
             if (end is not ("stop" or "drain"))
             {
                 break;
@@ -65,6 +72,14 @@ internal static partial class StartupHook
         });
         run.Start();
         return run;
+    }
+
+    /// <summary>It answers on standard error, where the answer cannot end up inside a line of the log.</summary>
+    private static async Task ReportIdleAsync(HostWatch hosts)
+    {
+        var work = (BackgroundWork)hosts.Services.GetService(typeof(BackgroundWork))!;
+        await work.WaitUntilIdleAsync(flushesWrites: true, CancellationToken.None);
+        await Console.Error.WriteLineAsync("-- idle");
     }
 
     /// <summary>The first signal drains the node, and the next one ends its wait for clients and peers.</summary>

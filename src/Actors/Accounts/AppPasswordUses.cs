@@ -1,3 +1,4 @@
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
@@ -15,13 +16,16 @@ public sealed class AppPasswordUses(IPasswordStore store, AccountOptions options
     private readonly BoundedCache<(AccountId Account, int Number), bool> _noted =
         new(options.PasswordCacheEntries, Interval, time);
 
+    /// <summary>The writes in progress.</summary>
+    internal PendingWork Pending { get; } = new();
+
     /// <summary>Records a login in the background. If the store is unavailable, the next login tries again.</summary>
     public void Note(SaslIdentity identity)
     {
         if (identity.AppPassword is { } number && !_noted.TryGet((identity.Account, number), out _))
         {
             _noted.Set((identity.Account, number), true);
-            _ = NoteAsync(identity.Account, number);
+            Pending.Add(NoteAsync(identity.Account, number));
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 
@@ -27,6 +28,9 @@ public sealed class UsersWithoutKeys : IDisposable
         _directory = directory;
         _directory.Changed += Refresh;
     }
+
+    /// <summary>The reload in progress.</summary>
+    internal PendingWork Pending { get; } = new();
 
     /// <summary>Returns whether any of the users may lack SCRAM credentials. It needs no lock and no I/O.</summary>
     /// <param name="users">
@@ -59,7 +63,7 @@ public sealed class UsersWithoutKeys : IDisposable
             _isAsking = true;
         }
 
-        _ = AskAsync();
+        Pending.Add(AskAsync());
     }
 
     private async Task AskAsync()

@@ -57,6 +57,8 @@ internal sealed class Job(string name, JobScope scope, TimeSpan interval, JobBat
     private readonly Channel<bool> _signals =
         Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
+    private volatile bool _isWaiting;
+
     public string Name => name;
 
     public JobScope Scope => scope;
@@ -91,6 +93,9 @@ internal sealed class Job(string name, JobScope scope, TimeSpan interval, JobBat
     /// <summary>Replaces the runner's log event for any other exception.</summary>
     public Action<Exception>? LogFailure { get; init; }
 
+    /// <summary>True while the job waits and has not been woken. The order of the two checks matters.</summary>
+    public bool IsAsleep => _signals.Reader.Count == 0 && _isWaiting;
+
     /// <summary>Ends the wait for the next run on this node. A call during a run causes one more.</summary>
     public void Wake() => _signals.Writer.TryWrite(true);
 
@@ -101,6 +106,11 @@ internal sealed class Job(string name, JobScope scope, TimeSpan interval, JobBat
     public async Task<bool> WaitAsync(TimeSpan wait, TimeProvider time, CancellationToken cancellationToken)
     {
         using var timer = time.CreateTimer(_ => _signals.Writer.TryWrite(false), null, wait, Timeout.InfiniteTimeSpan);
-        return await _signals.Reader.ReadAsync(cancellationToken);
+        _isWaiting = true;
+        _ = await _signals.Reader.WaitToReadAsync(cancellationToken);
+
+        // The signal stays in the channel until now, so that a woken job never appears to be asleep.
+        _isWaiting = false;
+        return _signals.Reader.TryRead(out var isWoken) && isWoken;
     }
 }

@@ -27,9 +27,17 @@ internal sealed class JobLoop(Job job, IJobStore? store, Func<bool> isTrial, Tim
     private TimeSpan _backoff;
     private Type? _loggedFailure;
 
+    /// <summary>True during a delay that no wake-up can shorten.</summary>
+    private volatile bool _isScheduled;
+
+    private volatile TaskCompletionSource? _wakeDelaySkipped;
+
     public Job Job => job;
 
     public bool IsStandby => _status.State == JobState.Standby;
+
+    /// <summary>True if no batch is running, and the next one waits for a timer or a wake-up.</summary>
+    public bool IsIdle => _isScheduled || job.IsAsleep;
 
     public JobStatus Status
     {
@@ -51,17 +59,21 @@ internal sealed class JobLoop(Job job, IJobStore? store, Func<bool> isTrial, Tim
     {
         try
         {
+            _isScheduled = firstDelay > TimeSpan.Zero;
             await Task.Delay(firstDelay, time, stop);
             while (true)
             {
+                _isScheduled = false;
+
                 // A batch may complete synchronously. It must not hold up the node's start or a thread of the store.
                 await Task.Yield();
                 stop.ThrowIfCancellationRequested();
                 var (pause, wait) = await TryStepAsync(stop);
+                _isScheduled = pause > TimeSpan.Zero && pause >= wait;
                 await Task.Delay(pause, time, stop);
                 if (wait > pause && await job.WaitAsync(wait - pause, time, stop))
                 {
-                    await Task.Delay(job.WakeDelay, time, stop);
+                    await DelayAfterWakeAsync(stop);
                 }
             }
         }
@@ -71,7 +83,21 @@ internal sealed class JobLoop(Job job, IJobStore? store, Func<bool> isTrial, Tim
         }
     }
 
+    /// <summary>Starts the batch now if the job was woken and waits for its <see cref="Job.WakeDelay"/>.</summary>
+    public void SkipWakeDelay() => _wakeDelaySkipped?.TrySetResult();
+
     private static TimeSpan Min(TimeSpan first, TimeSpan second) => first < second ? first : second;
+
+    private async Task DelayAfterWakeAsync(CancellationToken stop)
+    {
+        if (job.WakeDelay > TimeSpan.Zero)
+        {
+            var skipped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _wakeDelaySkipped = skipped;
+            await skipped.Task.WaitAsync(job.WakeDelay, time, stop).ConfigureAwait(
+                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+    }
 
     /// <returns>The shortest time until the next batch, and the time if the job is not woken.</returns>
     private async Task<(TimeSpan Pause, TimeSpan Wait)> TryStepAsync(CancellationToken stop)

@@ -22,6 +22,9 @@ internal sealed class JobRunner(TimeProvider time, ILogger log, IJobStore? store
 
     public IEnumerable<JobStatus> Statuses => _jobs.Select(static job => job.Loop.Status);
 
+    /// <summary>True if no job is running or has been woken, or if the runner has been stopped.</summary>
+    public bool IsIdle => _stop.IsCancellationRequested || _jobs.All(static job => job.Loop.IsIdle);
+
     /// <summary>Returns without waiting for a batch. Calls must not overlap.</summary>
     public JobRunner Start(params IEnumerable<Job> jobs)
     {
@@ -48,6 +51,14 @@ internal sealed class JobRunner(TimeProvider time, ILogger log, IJobStore? store
 
     /// <summary>Shards move when a node drains or dies, so that node's jobs may be free now.</summary>
     public void OnShardsMoved() => Wake(static loop => loop.Job.Scope == JobScope.Shard || loop.IsStandby);
+
+    public void SkipWakeDelays()
+    {
+        foreach (var (loop, _) in _jobs)
+        {
+            loop.SkipWakeDelay();
+        }
+    }
 
     /// <summary>Cancels the running batches and waits for them.</summary>
     public async ValueTask DisposeAsync()

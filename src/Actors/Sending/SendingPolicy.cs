@@ -1,6 +1,7 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Profiles;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
@@ -46,6 +47,9 @@ internal sealed class SendingPolicy
     /// <summary>The values from the configuration file, by the name of the setting.</summary>
     public IReadOnlyDictionary<string, string> Configured { get; private set; }
 
+    /// <summary>The reads that <see cref="Fresh"/> has started.</summary>
+    public PendingWork Pending { get; } = new();
+
     /// <summary>The host's rules as last read, for callers that cannot wait. Stale ones start a read.</summary>
     public SendingRules Current => Fresh ?? _last;
 
@@ -56,7 +60,7 @@ internal sealed class SendingPolicy
         {
             if (!_ofHost.TryGet(default, out _))
             {
-                _ = RefreshAsync();
+                Pending.Add(RefreshAsync());
             }
 
             return _ofHost.TryGet(default, out var rules) ? rules : null;

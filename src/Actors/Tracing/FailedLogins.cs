@@ -1,4 +1,5 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging;
@@ -28,11 +29,14 @@ internal sealed class FailedLogins(MailTrace trace, AccountDirectory directory, 
     private int _lines;
     private int _lookups;
 
+    /// <summary>The failures that are still being recorded.</summary>
+    public PendingWork Pending { get; } = new();
+
     /// <summary>Never waits.</summary>
     /// <param name="client">The IP address.</param>
     /// <param name="name">The name as the client sent it, or an empty string.</param>
     public void Add(string protocol, string client, string name, string reason) =>
-        _ = AddAsync(protocol, client, name, reason);
+        Pending.Add(AddAsync(protocol, client, name, reason));
 
     private async Task AddAsync(string protocol, string client, string name, string reason)
     {

@@ -74,6 +74,8 @@ internal sealed class LoginRecorder : IAsyncDisposable
         }
     }
 
+    public Task FlushAsync() => _write.FlushAsync();
+
     public ValueTask DisposeAsync() => _write.DisposeAsync();
 
     private async Task WriteAsync()

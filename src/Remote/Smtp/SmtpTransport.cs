@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
@@ -40,6 +41,8 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
         _dead = new DeadAddresses(clock);
     }
 
+    internal PendingWork Prefetches { get; } = new();
+
     public async Task<TransferEnd> SendAsync(Transfer transfer, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(transfer);
@@ -74,7 +77,7 @@ public sealed class SmtpTransport : IRemoteTransport, IAsyncDisposable
         return end;
     }
 
-    void IRemoteTransport.Prefetch(QueueKey queue, string sender) => _ = PrefetchAsync(queue, sender);
+    void IRemoteTransport.Prefetch(QueueKey queue, string sender) => Prefetches.Add(PrefetchAsync(queue, sender));
 
     private async Task PrefetchAsync(QueueKey queue, string sender) =>
         await Task.WhenAll(_routes.PrefetchAsync(queue), _mail.PrefetchAsync(sender))

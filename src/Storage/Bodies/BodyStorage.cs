@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors.Jobs;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 using Microsoft.Extensions.Logging;
@@ -66,6 +67,9 @@ internal sealed class BodyStorage : IDisposable
 
     public BodyMover Mover { get; }
 
+    /// <summary>The requests for packs that were started ahead of their reads.</summary>
+    public PendingWork Prefetches { get; } = new();
+
     public BodyKeys Keys => _writer.Keys;
 
     public ObjectMetrics Metrics => _metrics;
@@ -94,7 +98,7 @@ internal sealed class BodyStorage : IDisposable
             new(Bodies.Rows, _writer.Keys, Bucket?.Objects, Bucket is null ? null : _files, _metrics)
             {
                 State = Bucket?.State,
-                Packs = Bucket is null ? null : new(Bucket.Objects, Keys, _files, _metrics, _time),
+                Packs = Bucket is null ? null : new(Bucket.Objects, Keys, _files, _metrics, Prefetches, _time),
             },
             writes ? new(_sealer, _files, committer, _time, _log) : null);
         if (Settings.SealsAll)

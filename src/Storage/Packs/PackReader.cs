@@ -1,4 +1,5 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 using MailCluster.Storage.Bodies;
@@ -10,7 +11,8 @@ namespace MailCluster.Storage.Packs;
 /// wanted, the whole pack is fetched into the disk cache, or a large window of it if the cache cannot hold it.
 /// </summary>
 internal sealed class PackReader(
-    IObjectStore objects, IKeyWrapper keys, ObjectCache cache, ObjectMetrics metrics, TimeProvider time)
+    IObjectStore objects, IKeyWrapper keys, ObjectCache cache, ObjectMetrics metrics, PendingWork prefetches,
+    TimeProvider time)
 {
     /// <summary>From this many wanted bodies of a pack within a minute, the client is expected to read on.</summary>
     private const int BulkFrom = 4;
@@ -55,7 +57,7 @@ internal sealed class PackReader(
 
         foreach (var place in wanted.Take(PrefetchesMax))
         {
-            _ = PrefetchAsync(place);
+            prefetches.Add(PrefetchAsync(place));
         }
     }
 

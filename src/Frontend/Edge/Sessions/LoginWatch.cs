@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Profiles;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Timers;
@@ -80,6 +81,9 @@ internal sealed class LoginWatch : IDisposable
         _check = new(directory, store, delegations);
         cache.Noticed += OnNoticed;
     }
+
+    /// <summary>The check of the open sessions that a change has started.</summary>
+    public PendingWork Pending { get; } = new();
 
     /// <summary>Called by a session before it takes input. Costs one comparison while nothing changes.</summary>
     /// <param name="isCommand">False for the data of a message or literal, and if there is no input.</param>
@@ -180,7 +184,7 @@ internal sealed class LoginWatch : IDisposable
             if (!_isRunning)
             {
                 _isRunning = true;
-                _ = Task.Run(RunAsync);
+                Pending.Add(Task.Run(RunAsync));
             }
         }
     }

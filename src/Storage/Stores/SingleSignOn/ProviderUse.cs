@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Profiles;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Stores.SingleSignOn;
@@ -27,6 +28,9 @@ internal sealed class ProviderUse : IDisposable
 
     /// <summary>True if some provider has an audience, so that mail clients can log in with its tokens.</summary>
     public bool IssuesTokens { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
+
+    /// <summary>The reads that changed settings have started.</summary>
+    public PendingWork Pending { get; } = new();
 
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async Task LoadAsync(CancellationToken cancellationToken)
@@ -64,7 +68,7 @@ internal sealed class ProviderUse : IDisposable
     {
         if (notices.Any(static notice => notice.ConcernsJobs))
         {
-            _ = RefreshAsync();
+            Pending.Add(RefreshAsync());
         }
     }
 }
