@@ -1,10 +1,13 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
+using MailCluster.Actors.Jobs;
 using MailCluster.Frontend.Options;
 using MailCluster.NodeHost;
 using MailCluster.Testing;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests;
@@ -13,6 +16,7 @@ namespace MailCluster.Frontend.Tests;
 public sealed class RunningNode : IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("mailcluster-test-");
+    private readonly LogBuffer _log = new();
     private Node? _node;
 
     internal Node Node => _node!;
@@ -32,10 +36,22 @@ public sealed class RunningNode : IAsyncLifetime
     /// <summary>Additional settings, by their keys under "MailCluster".</summary>
     public Dictionary<string, string> Settings { get; } = [];
 
-    /// <summary>The end of the log, once the node has started.</summary>
-    public FailureLog? Log { get; private set; }
-
     public Uri Url => new($"http://{Node.Listeners.First(listener => listener.Binding == "http").Endpoint}");
+
+    /// <summary>
+    /// Returns the round trips of <paramref name="work"/> and of the prefetches and jobs that it starts, but none of
+    /// the background work of earlier commands.
+    /// </summary>
+    public static async Task<IReadOnlyList<RoundTrip>> RecordAsync(
+        PostgresProxy proxy, Func<Task> work, params IReadOnlyList<RunningNode> nodes)
+    {
+        await Task.WhenAll(nodes.Select(node => node.WaitUntilIdleAsync()));
+        return await proxy.RecordAsync(async () =>
+        {
+            await work();
+            await Task.WhenAll(nodes.Select(node => node.WaitUntilIdleAsync(flushesWrites: false)));
+        });
+    }
 
     public async ValueTask InitializeAsync()
     {
@@ -80,14 +96,37 @@ public sealed class RunningNode : IAsyncLifetime
         }
 
         ReadyRsaKeys.UseForDkim();
-        _node = await Composition.OpenAsync(options, Log = new FailureLog(), Time);
+        _node = await Composition.OpenAsync(options, new FailureLog(_log), Time);
         await _node.StartAsync(CancellationToken.None);
     }
 
     public async ValueTask DisposeAsync()
     {
         await Node.DisposeAsync();
+        _log.Complete();
         _directory.Delete(recursive: true);
+    }
+
+    /// <summary>Waits for a line of the log that contains all the texts, and returns the first one.</summary>
+    public Task<string> WaitForLogAsync(params string[] texts) => _log.WaitForLineAsync(
+        line => texts.All(text => line.Contains(text, StringComparison.Ordinal)), string.Join(" and ", texts));
+
+    /// <summary>Returns everything that the node has logged before this call, by reading up to a marker.</summary>
+    public Task<string> LogUpToNowAsync()
+    {
+        var marker = $"Marker {Guid.NewGuid()}";
+        return _log.ReadToMarkerAsync(WriteMarker, line => line.Contains(marker, StringComparison.Ordinal));
+
+        void WriteMarker() =>
+            Node.Loggers.CreateLogger("Tests").Log(LogLevel.Information, default, marker, null, (text, _) => text);
+    }
+
+    /// <inheritdoc cref="BackgroundWork.WaitUntilIdleAsync"/>
+    public async Task WaitUntilIdleAsync(bool flushesWrites = true)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+        deadline.CancelAfter(Until.LongestWait);
+        await Node.Services.GetRequiredService<BackgroundWork>().WaitUntilIdleAsync(flushesWrites, deadline.Token);
     }
 
     public HttpClient Client(string? token = null)

@@ -12,8 +12,14 @@ public sealed class FailureLog : MemoryStream
 
     private static readonly AsyncLocal<ConcurrentQueue<FailureLog>?> s_ofClass = new();
     private readonly Lock _lock = new();
+    private readonly LogBuffer _copy;
 
-    public FailureLog() => s_ofClass.Value?.Enqueue(this);
+    /// <param name="copy">Receives all lines, for the tests to await. Each write must end with a whole line.</param>
+    public FailureLog(LogBuffer copy)
+    {
+        _copy = copy;
+        s_ofClass.Value?.Enqueue(this);
+    }
 
     /// <summary>In a derived class, <see cref="MemoryStream"/> passes the other overloads to this one.</summary>
     public override void Write(byte[] buffer, int offset, int count)
@@ -26,6 +32,12 @@ public sealed class FailureLog : MemoryStream
                 GetBuffer().AsSpan((int)Length - KeptBytes, KeptBytes).CopyTo(GetBuffer());
                 SetLength(KeptBytes);
             }
+        }
+
+        var text = System.Text.Encoding.UTF8.GetString(buffer, offset, count);
+        foreach (var line in text.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+        {
+            _copy.Add(line);
         }
     }
 

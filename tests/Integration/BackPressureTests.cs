@@ -38,7 +38,7 @@ public sealed class BackPressureTests(ITestOutputHelper output)
         // An open transaction continues, because only MAIL is refused.
         inTransaction.Ask($"RCPT TO:<{Node.User(1)}>", "250");
         Assert.Single(node.Mailbox(1));
-        Assert.Contains(Refusal, node.Log, StringComparison.Ordinal);
+        node.WaitForLog(Refusal);
         Assert.Contains("mailcluster_resource_short{resource=\"disk\"} 1", Get(node, "metrics"),
             StringComparison.Ordinal);
 

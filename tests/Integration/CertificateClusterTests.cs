@@ -49,14 +49,14 @@ public sealed class CertificateClusterTests
         }
 
         Until.True(
-            () => survivors.Any(node => node.Log.Contains("Obtained a certificate", StringComparison.Ordinal))
+            () => survivors.Any(node => node.LogUpToNow().Contains("Obtained a certificate", StringComparison.Ordinal))
                 && survivors.All(node => pebble.TrustedSerial(node.Pop3s, Name) is not null),
             "both other nodes serve the certificate", state: () => survivors[0].Admin("certificate", "list"));
-        Assert.All(survivors, node => Assert.DoesNotContain(Ordered, node.Log, StringComparison.Ordinal));
+        Assert.All(survivors, node => Assert.DoesNotContain(Ordered, node.LogUpToNow(), StringComparison.Ordinal));
         cluster.StartNode(orderer);
         Assert.Single(all.Select(node => pebble.TrustedSerial(cluster[node].Pop3s, Name)).Distinct());
 
-        bool HasOrdered(int node) => cluster[node].Log.Contains(Ordered, StringComparison.Ordinal);
+        bool HasOrdered(int node) => cluster[node].LogUpToNow().Contains(Ordered, StringComparison.Ordinal);
     }
 
     /// <summary>Passes one connection on to a node, until the node or the CA closes it.</summary>

@@ -95,10 +95,8 @@ public sealed class CertificateTests : IDisposable
         _pebble.Start(1, 1);
         using Node node = Node.Start(settings);
 
-        Until.True(
-            () => node.Log.Contains("set Acme.CaFile", StringComparison.Ordinal), "the node logs the cause",
-            state: () => node.Log);
-        Assert.DoesNotContain("Registered the ACME account", node.Log, StringComparison.Ordinal);
+        node.WaitForLog("set Acme.CaFile");
+        Assert.DoesNotContain("Registered the ACME account", node.LogUpToNow(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -144,9 +142,9 @@ public sealed class CertificateTests : IDisposable
     private string WaitForCertificate(Node node, string name, string? except = null)
     {
         string? serial = null;
+        node.WaitForLog("Obtained");
         Until.True(
-            () => node.Log.Contains("Obtained", StringComparison.Ordinal)
-                && (serial = _pebble.TrustedSerial(node.Pop3s, name)) is not null && serial != except,
+            () => (serial = _pebble.TrustedSerial(node.Pop3s, name)) is not null && serial != except,
             $"{name} has a new certificate", state: () => node.Admin("certificate", "list"));
         return serial!;
     }
@@ -155,5 +153,5 @@ public sealed class CertificateTests : IDisposable
         _http.GetStringAsync(new Uri(node.Http, "metrics"), Token).GetAwaiter().GetResult();
 
     private void WaitForMetric(Node node, string line) =>
-        Until.True(() => Metrics(node).Contains(line, StringComparison.Ordinal), line, state: () => node.Log);
+        Until.True(() => Metrics(node).Contains(line, StringComparison.Ordinal), line, state: node.LogForFailure);
 }

@@ -150,7 +150,7 @@ public sealed class ClusterLimitTests(ITestOutputHelper output)
             if (!cluster[node].HasExited)
             {
                 output.WriteLine($"node{node}:");
-                output.WriteLine(string.Join('\n', cluster[node].Log.Split('\n')
+                output.WriteLine(string.Join('\n', cluster[node].LogForFailure().Split('\n')
                     .Where(line => line.Contains("\"Cluster\"", StringComparison.Ordinal)
                         || line.Contains("Limits", StringComparison.Ordinal)
                         || line.Contains("Links", StringComparison.Ordinal)

@@ -140,7 +140,7 @@ public sealed class ClusterOperationTests
     {
         using NodeCluster cluster = NodeCluster.Start(
             2, 1, settings => settings.Root["Store"]!["ReadConnections"] = 256, isLoopback: true);
-        Assert.Contains("2 nodes can open up to 534 connections", cluster[2].Log, StringComparison.Ordinal);
+        cluster[2].WaitForLog("2 nodes can open up to 534 connections");
         Assert.Matches("max_connections.* 200$", Get(cluster, 1, "health/ready"));
         cluster[1].Deliver(1, Message);
         Assert.Equal(0, cluster[2].Stop());
@@ -152,7 +152,7 @@ public sealed class ClusterOperationTests
         Parallel.For(0, 16, _ => cluster[1].Deliver(1, Message));
 
         Assert.Equal(17, cluster[1].Mailbox(1).Count);
-        Assert.DoesNotContain("max_connections", cluster[1].Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("max_connections", cluster[1].LogUpToNow(), StringComparison.Ordinal);
         await using NpgsqlConnection connection = await ConnectAsync(cluster);
         await using NpgsqlCommand count = new(
             "SELECT count(*) FROM pg_stat_activity WHERE application_name ~ '^mailcluster/[0-9]'", connection);

@@ -29,7 +29,7 @@ public sealed class ClusterStartTests
         };
         cluster.StartNode(2);
 
-        Assert.Contains("The start was interrupted, and begins again", cluster[2].Log, StringComparison.Ordinal);
+        cluster[2].WaitForLog("The start was interrupted, and begins again");
         cluster.WaitUntilBalanced();
         cluster[2].Deliver(1, "Subject: x\r\n\r\nbody\r\n");
         cluster.WaitUntilDelivered();

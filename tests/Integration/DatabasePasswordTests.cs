@@ -44,7 +44,7 @@ public sealed class DatabasePasswordTests
         Assert.Matches(@"\nmailcluster_store_round_trip_seconds [0.]*[1-9]", Get("metrics"));
         string doctor = Tool.Try(Programs.MailCluster, null, "doctor", "--json", "--config", node.Configuration).Output;
         Assert.Matches(@"(?s)round-trip time is \d.*commit time is \d.*has been open for.*\(forgotten\)", doctor);
-        Assert.DoesNotContain("hush", node.Log + doctor, StringComparison.Ordinal);
+        Assert.DoesNotContain("hush", node.LogUpToNow() + doctor, StringComparison.Ordinal);
 
         string Get(string path) => Tool.Try("curl", null, "--silent", new Uri(node.Http, path).ToString()).Output;
     }

@@ -23,7 +23,7 @@ public sealed class DkimRotationClusterTests
         JsonArray Keys(int via) =>
             JsonNode.Parse(cluster.Admin(via, "domain", "key", "list", Domain, "--json"))!["keys"]!.AsArray();
         int[] Creators() => [.. Enumerable.Range(1, 2).Where(
-            node => cluster[node].Log.Contains("Created a DKIM key", StringComparison.Ordinal))];
+            node => cluster[node].LogUpToNow().Contains("Created a DKIM key", StringComparison.Ordinal))];
 
         cluster.Admin(1, "domain", "key", "settings", Domain, "--algorithms", "ed25519", "--rotate-days", "30");
         Until.True(() => Creators().Length > 0, "a node has created the key");

@@ -29,14 +29,16 @@ public sealed class FailedLoginLogTests
             smtp.Ask($"AUTH PLAIN {Convert.ToBase64String(Encoding.UTF8.GetBytes($"\0{name}\0wrong"))}", "5");
         }
 
+        node.WaitUntilIdle();
         string trace = node.Admin("trace", "--event", "login-failed");
         node.Terminate();
         node.WaitForExit();
-        Assert.DoesNotContain("s3cret", trace + node.Log, StringComparison.Ordinal);
-        Assert.Contains($"by smtp (wrong password), user={Node.User(1)}", node.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("s3cret", trace + node.LogUpToNow(), StringComparison.Ordinal);
+        node.WaitForLog($"by smtp (wrong password), user={Node.User(1)}");
+        string[] lines = node.LogUpToNow().Split('\n');
         foreach (string prefix in (string[])["", "2026-12-18T09:30:00+00:00 mx1 mailcluster[7]: "])
         {
-            string log = workplace.Write("copy.log", string.Join('\n', node.Log.Split('\n').Select(l => prefix + l)));
+            string log = workplace.Write("copy.log", string.Join('\n', lines.Select(line => prefix + line)));
             string banned = Tool.Run(
                 "fail2ban-regex", "-o", "ip", log, Path.Combine(Programs.Root, "deploy/fail2ban/mailcluster.conf"));
             Assert.Equal(Enumerable.Repeat("127.0.0.1", LinesPerClient), banned.Trim().Split('\n'));

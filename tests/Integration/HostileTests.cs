@@ -254,7 +254,7 @@ public sealed class HostileTests(ITestOutputHelper output)
         AssertServed(node);
         Assert.Empty(node.Mailbox(1));
         Assert.Single(node.Mailbox(2));
-        Assert.DoesNotContain("Unhandled", node.Log, StringComparison.OrdinalIgnoreCase);
+        Assert.DoesNotContain("Unhandled", node.LogUpToNow(), StringComparison.OrdinalIgnoreCase);
         Assert.Equal(0, node.Stop());
     }
 

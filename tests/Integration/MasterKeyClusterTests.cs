@@ -27,7 +27,7 @@ public sealed class MasterKeyClusterTests
         // Nothing is encrypted while a node could not read it.
         Restart(cluster, 1, first);
         Assert.Contains("DKIM keys\t0\t2\t0", MasterKey(cluster, 1, "status").Output, StringComparison.Ordinal);
-        Assert.Contains("have the master key too", cluster[1].Log, StringComparison.Ordinal);
+        cluster[1].WaitForLog("have the master key too");
         Assert.Equal(published, Records(2));
 
         Restart(cluster, 2, first);
@@ -75,8 +75,7 @@ public sealed class MasterKeyClusterTests
         cluster[2].Resume();
 
         // Node 2 has not read any secret yet.
-        Until.True(
-            () => cluster[2].Log.Contains("this node has no master key", StringComparison.Ordinal), "node 2 notices");
+        cluster[2].WaitForLog("this node has no master key");
         cluster.WaitUntilBalanced();
         ToolResult added = Tool.Try(
             Programs.MailCluster, null,

@@ -67,15 +67,16 @@ public sealed partial class NewUserTests
 
     private static string LineBelow(Node node, string heading)
     {
-        string[] lines = [.. node.Log.Split('\n').Select(line => line.Trim())];
+        node.WaitForLog(line => line.Trim() == heading, heading);
+        string[] lines = [.. node.LogUpToNow().Split('\n').Select(line => line.Trim())];
         int at = Array.IndexOf(lines, heading);
-        Assert.True(at >= 0, $"It did not print \"{heading}\":\n{node.Log}");
         return lines[at + 1];
     }
 
     private static string Passwords(Node node)
     {
-        string text = string.Join('\n', Password().Matches(node.Log).Select(match => match.Value));
+        node.WaitForLog("Read it:");
+        string text = string.Join('\n', Password().Matches(node.LogUpToNow()).Select(match => match.Value));
         Assert.Contains("alice@example.test", text, StringComparison.Ordinal);
         Assert.Contains("bob@example.test", text, StringComparison.Ordinal);
         return text;

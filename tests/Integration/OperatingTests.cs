@@ -134,9 +134,9 @@ public sealed class OperatingTests
         AssertLogin(node, Node.User(2), "not-the-password", "-ERR");
         AssertLogin(node, Node.User(2), Node.Password(2), "+OK");
         Assert.Equal(0, node.Stop());
-        Assert.Contains("Quit", node.Log, StringComparison.Ordinal);
-        Assert.DoesNotContain("not-the-password", node.Log, StringComparison.Ordinal);
-        Assert.DoesNotContain(Node.Password(2), node.Log, StringComparison.Ordinal);
+        node.WaitForLog("Quit");
+        Assert.DoesNotContain("not-the-password", node.LogUpToNow(), StringComparison.Ordinal);
+        Assert.DoesNotContain(Node.Password(2), node.LogUpToNow(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -29,7 +29,7 @@ public sealed class OutboundDrainTests
             await received.Task;
 
             node.Terminate();
-            Until.True(() => node.Log.Contains(AwaitsReplies, StringComparison.Ordinal), "the drain waits");
+            node.WaitForLog(AwaitsReplies);
             Tool.Run("curl", "-sSf", $"{node.Http}health/ready");
             node.Deliver(2, Text);
             Assert.Single(node.Mailbox(2));
@@ -69,11 +69,11 @@ public sealed class OutboundDrainTests
         using Dialogue session = Dialogue.Pop3(owner.Pop3, Node.User(1), Node.Password(1));
         session.Ask("DELE 1", "+OK");
         owner.Terminate();
-        Until.True(() => owner.Log.Contains("Drain complete", StringComparison.Ordinal), "the shards have moved");
+        owner.WaitForLog("Drain complete");
         Submission.Send(other, 1, Text, "c@slow.test");
         Until.True(() => Recipients().Contains("c@slow.test"), "the new owner has read the queue");
         session.Ask("QUIT", "+OK");
-        Until.True(() => owner.Log.Contains(AwaitsReplies, StringComparison.Ordinal), "the old owner waits");
+        owner.WaitForLog(AwaitsReplies);
 
         // The reply comes later than a closing node would wait for it.
         cluster.Execute("SELECT pg_sleep(12)");

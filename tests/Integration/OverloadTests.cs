@@ -87,7 +87,7 @@ public sealed class OverloadTests
         delivered++;
         using Dialogue plain = Dialogue.Smtp(node.Endpoint("submission"));
         Assert.Equal(delivered, node.Mailbox(2).Count);
-        Assert.Contains("BackPressure:MaxCommitDelay", node.Log, StringComparison.Ordinal);
+        node.WaitForLog("BackPressure:MaxCommitDelay");
         Assert.Contains(
             "mailcluster_edge_connections_shed_total{protocol=\"smtp\",who=\"stranger\",why=\"commit\"}",
             Metrics(node), StringComparison.Ordinal);

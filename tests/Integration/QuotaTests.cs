@@ -145,8 +145,7 @@ public sealed class QuotaTests
         using Dialogue pop3 = Dialogue.Pop3(again.Pop3, Node.User(1), Node.Password(1));
         Assert.StartsWith("+OK 2 ", pop3.Ask("STAT"), StringComparison.Ordinal);
         again.Admin("quota", "set", "--tenant", "demo", "--retention", "30");
-        Until.True(() => again.Log.Contains("Retention removed 1 messages from 1 mailboxes", StringComparison.Ordinal),
-            "the sweep has removed it");
+        again.WaitForLog("Retention removed 1 messages from 1 mailboxes");
 
         pop3.Ask("RETR 1", "-ERR");
         pop3.Ask("TOP 1 0", "-ERR");

@@ -133,11 +133,12 @@ public sealed class ReloadTests(ReloadTests.Site site) : IClassFixture<ReloadTes
     {
         Root["Log"] = new JsonObject { ["Format"] = "Text", ["Messages"] = true };
         site.Settings.WriteConfiguration();
-        Assert.DoesNotContain("2023", Node.Log.Split('"', ':', ',', '[', ']'));
 
         Node.HangUp();
 
         AwaitLog(@"info .*\[2303\] Reloaded .*Log:Format, Log:Level, Log:Messages");
+        string[] linesBeforeReload = [.. Node.LogUpToNow().Split('\n').Where(line => line.StartsWith('{'))];
+        Assert.DoesNotContain("2023", linesBeforeReload.SelectMany(line => line.Split('"', ':', ',', '[', ']')));
         using Dialogue smtp = Dialogue.Smtp(Node.Smtp);
         string id = EndOfData(smtp).Trim().Split(' ')[^1];
         AwaitLog($@"\[2023\] Message {id} delivered: client=127.0.0.1, .*from=<a@far.test>, to=<{Node.User(1)}>");
@@ -206,9 +207,8 @@ public sealed class ReloadTests(ReloadTests.Site site) : IClassFixture<ReloadTes
         return smtp.Ask($"RCPT TO:<{Node.User(1)}>");
     }
 
-    private void AwaitLog(string pattern) => Until.True(
-        () => System.Text.RegularExpressions.Regex.IsMatch(Node.Log, pattern), $"the log has {pattern}",
-        state: () => Node.Log);
+    private void AwaitLog(string pattern) =>
+        Node.WaitForLog(line => System.Text.RegularExpressions.Regex.IsMatch(line, pattern), pattern);
 
     public sealed class Site : IDisposable
     {

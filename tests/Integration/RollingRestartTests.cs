@@ -26,7 +26,7 @@ public sealed class RollingRestartTests(ITestOutputHelper output)
         {
             load.Run(200);
             int exit = cluster[node].Stop();
-            string log = cluster[node].Log;
+            string log = cluster[node].LogUpToNow();
             Assert.True(exit == 0, $"exit code {exit}: {log[^Math.Min(log.Length, 4000)..]}");
             load.Run(200);
             cluster.StartNode(node);

@@ -93,7 +93,7 @@ public sealed class RollingUpgradeTests
         cluster.Execute("DELETE FROM spool WHERE body = 1e12");
         load.End(_output);
         Assert.Equal((0, 0), (load.Senders.Failed, load.Readers.Failed));
-        Assert.DoesNotMatch(LostLease, cluster[1].Log + cluster[2].Log);
+        Assert.DoesNotMatch(LostLease, cluster[1].LogUpToNow() + cluster[2].LogUpToNow());
         Assert.DoesNotMatch(
             "still waiting for (AccessShare|RowShare|RowExclusive)Lock on relation",
             await File.ReadAllTextAsync(cluster.Database.LogFile, TestContext.Current.CancellationToken));
@@ -227,7 +227,7 @@ public sealed class RollingUpgradeTests
     private static void Restart(NodeCluster cluster, int node, string program)
     {
         Assert.Equal(0, cluster[node].Stop());
-        Assert.DoesNotMatch(LostLease, cluster[node].Log);
+        Assert.DoesNotMatch(LostLease, cluster[node].LogUpToNow());
         cluster.Settings(node).Program = program;
         cluster.StartNode(node);
         cluster.WaitUntilBalanced();

@@ -102,8 +102,9 @@ public sealed class SaslOfferTests
 
     private static void AssertSaidOnce(Node node, string level, string words)
     {
+        node.WaitForLog(words);
         string line = Assert.Single(
-            node.Log.Split('\n'), line => line.Contains(words, StringComparison.Ordinal));
+            node.LogUpToNow().Split('\n'), line => line.Contains(words, StringComparison.Ordinal));
         Assert.Contains($"\"level\":\"{level}\"", line, StringComparison.Ordinal);
     }
 }

@@ -151,7 +151,7 @@ public sealed partial class StagedMoveTests(ITestOutputHelper output) : IDisposa
             Until.True(
                 () => node.Admin("relay", "show", "example.test").Contains("messages: 0.", StringComparison.Ordinal),
                 "the relayed mail has left");
-            Until.True(() => postfix.IsQueueEmpty, "Postfix has delivered its queue", state: () => postfix.Log);
+            Until.True(() => postfix.IsQueueEmpty, "Postfix has delivered its queue", state: postfix.LogForFailure);
             File.WriteAllText(transport, $"{name} smtp:[127.0.0.1]:{node.Smtp.Port}\n");
             postfix.Reload();
         }

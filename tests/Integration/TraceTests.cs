@@ -35,7 +35,8 @@ public sealed class TraceTests
             Assert.Equal(("refused", "nobody@example.test", "550 5.1.1 User unknown"),
                 (Event(refusal), Text(refusal, "recipient"), Text(refusal, "reason")));
 
-            JsonElement login = Assert.Single(Trace(node, "--address", Node.User(2), "--event", "login-failed"));
+            node.WaitUntilIdle();
+        JsonElement login = Assert.Single(Trace(node, "--address", Node.User(2), "--event", "login-failed"));
             Assert.Equal(
                 (Node.User(2), "127.0.0.1", "pop3: wrong password"),
                 (Text(login, "user"), Text(login, "source"), Text(login, "reason")));

@@ -19,7 +19,7 @@ public sealed class WarmUpTests
     public void A_node_warms_up_without_a_trace_unless_it_is_alone_or_resumes_after_a_crash()
     {
         using NodeCluster cluster = StartFirstOfTwo();
-        Assert.Contains("because no other node is known to be serving", cluster[1].Log, StringComparison.Ordinal);
+        cluster[1].WaitForLog("because no other node is known to be serving");
 
         NodeSettings settings = cluster.Settings(2);
         int port = FreePort.Reserve();
@@ -38,8 +38,8 @@ public sealed class WarmUpTests
         bool hasShare = cluster.Execute("SELECT count(*) FROM shard WHERE owner = 2") is 512L;
         bool mayHaveGivenUp = Stopwatch.GetElapsedTime(beforeRegistration) >= TimeSpan.FromSeconds(10);
         Assert.True(hasShare || mayHaveGivenUp, "The node was ready before it had its share of the shards.");
-        Assert.Contains(WarmedUp, cluster[2].Log, StringComparison.Ordinal);
-        Assert.DoesNotContain("warm-up.test", cluster[2].Log, StringComparison.Ordinal);
+        cluster[2].WaitForLog(WarmedUp);
+        Assert.DoesNotContain("warm-up.test", cluster[2].LogUpToNow(), StringComparison.Ordinal);
         string metrics = Get(port, "metrics");
         Assert.Matches(@"\nmailcluster_smtp_messages_total(\{.*\})? 0\n", metrics);
         Assert.DoesNotMatch(ClientActivity, metrics);
@@ -54,7 +54,7 @@ public sealed class WarmUpTests
         settings.WhileStarting = null;
         cluster.StartNode(2);
 
-        Assert.Contains("because its previous run has not left the cluster", cluster[2].Log, StringComparison.Ordinal);
+        cluster[2].WaitForLog("because its previous run has not left the cluster");
 
         bool HasRegistered()
         {
@@ -98,7 +98,7 @@ public sealed class WarmUpTests
         };
         cluster.StartNode(2);
 
-        Assert.Contains("because no other node is serving", cluster[2].Log, StringComparison.Ordinal);
+        cluster[2].WaitForLog("because no other node is serving");
     }
 
     private static NodeCluster StartFirstOfTwo() => NodeCluster.Start(

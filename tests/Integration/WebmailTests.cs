@@ -63,7 +63,7 @@ public sealed class WebmailTests(WebmailNode shared) : IClassFixture<WebmailNode
         Assert.StartsWith("b OK", LogIn(null, Node.User(1), Node.Password(1)), StringComparison.Ordinal);
         Assert.StartsWith("b OK", LogIn("192.0.2.1", Node.User(2), Node.Password(2), ipv6: true),
             StringComparison.Ordinal);
-        WaitForLog("Failed login from 192.0.2.1 by imap");
+        _node.WaitForLog("Failed login from 192.0.2.1 by imap");
     }
 
     [Fact]
@@ -92,7 +92,7 @@ public sealed class WebmailTests(WebmailNode shared) : IClassFixture<WebmailNode
         submission.Ask($"AUTH PLAIN {Convert.ToBase64String(Encoding.UTF8.GetBytes($"\0{Node.User(3)}\0typo"))}",
             "535");
 
-        WaitForLog("Failed login from 2001:db8::4 by smtp");
+        _node.WaitForLog("Failed login from 2001:db8::4 by smtp");
     }
 
     [Fact]
@@ -159,10 +159,8 @@ public sealed class WebmailTests(WebmailNode shared) : IClassFixture<WebmailNode
         Assert.Single(_node.Mailbox(6));
         Assert.StartsWith("b OK", LogIn(null, Node.User(5), New), StringComparison.Ordinal);
         await Roundcube.TryLogInAsync(browser, server.Address, 5);
-        WaitForLog("Failed login from 192.0.2.9 by imap");
+        _node.WaitForLog("Failed login from 192.0.2.9 by imap");
     }
-
-    private void WaitForLog(string text) => Until.True(() => _node.Log.Contains(text, StringComparison.Ordinal), text);
 
     private string LogIn(string? forwarded, string user, string password, bool ipv6 = false)
     {

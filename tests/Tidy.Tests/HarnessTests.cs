@@ -118,7 +118,7 @@ public sealed class HarnessTests
         [Fact(Explicit = true)]
         public void This_test_blocks()
         {
-            using FailureLog log = new();
+            using FailureLog log = new(new LogBuffer());
             log.Write(new byte[100_000].Select(_ => (byte)'\n').ToArray());
             log.Write("the last log line\n"u8);
             using ManualResetEvent never = new(false);

@@ -16,7 +16,7 @@ public abstract class PackReadingSuite(SealingEngine sealing) : PackedStoreSuite
 
         await AssertReadsAsync(mail[7], mail[7]);
 
-        Assert.Equal([(await PlaceAsync(mail[7]))!.Octets], Sealing.PackReads);
+        Assert.Equal([(await PlaceAsync(mail[7]))!.Octets], await Sealing.ListPackReadsAsync());
     }
 
     [Theory]
@@ -38,7 +38,7 @@ public abstract class PackReadingSuite(SealingEngine sealing) : PackedStoreSuite
                 Assert.True(buffer.SequenceEqual(some.SelectMany(static each => each.Octets)));
             }
 
-            Assert.InRange(Sealing.PackReads.Count, 1, requestsMax);
+            Assert.InRange((await Sealing.ListPackReadsAsync()).Length, 1, requestsMax);
         }
     }
 
@@ -126,9 +126,9 @@ public abstract class PackReadingSuite(SealingEngine sealing) : PackedStoreSuite
         var rewriting = CreateJob("pack-rewriting");
         await JobPasses.FinishAsync(rewriting.Batch, Token);
         Assert.Contains("A pack cannot be rewritten", Sealing.Log.ToString());
-        var requests = Sealing.PackReads.Count;
+        var requests = (await Sealing.ListPackReadsAsync()).Length;
         await JobPasses.FinishAsync(rewriting.Batch, Token);
-        Assert.Equal(requests, Sealing.PackReads.Count);
+        Assert.Equal(requests, (await Sealing.ListPackReadsAsync()).Length);
         await DeliverAsync(1);
         await AgeAndPackAsync();
         Assert.Equal(place, await PlaceAsync(mail[^1]));

@@ -44,6 +44,7 @@ public sealed class SealingEngine : IStoreEngine
     private readonly string _root = Directory.CreateTempSubdirectory("mailcluster-objects-").FullName;
     private readonly DataKey _key = DataKey.Generate();
     private readonly QuietMeters _meters = new();
+    private readonly ConcurrentQueue<long> _packReads = [];
     private BodyStorage? _storage;
 
     /// <param name="s3">If null, the objects are in a directory.</param>
@@ -63,9 +64,6 @@ public sealed class SealingEngine : IStoreEngine
 
     public CollectedLog Log { get; } = new();
 
-    /// <summary>The size of each request for bytes of a pack, since the bodies were last configured.</summary>
-    public ConcurrentQueue<long> PackReads { get; } = [];
-
     /// <summary>Runs once, just before the next request for bytes of a pack.</summary>
     public Func<Task>? BeforePackRead { get; set; }
 
@@ -83,11 +81,23 @@ public sealed class SealingEngine : IStoreEngine
         return store;
     }
 
+    /// <summary>Waits until no prefetch is running, and returns the size of each read of a pack.</summary>
+    internal async Task<long[]> ListPackReadsAsync()
+    {
+        using var polls = new PeriodicTimer(TimeSpan.FromMilliseconds(2));
+        while (!Storage.Prefetches.IsIdle)
+        {
+            await polls.WaitForNextTickAsync(TestContext.Current.CancellationToken);
+        }
+
+        return [.. _packReads];
+    }
+
     /// <summary>Starts the bodies of an open store with other settings and an empty cache.</summary>
     internal async Task ConfigureAsync(IMailStore store, TimeProvider time, ObjectStoreOptions? objects, bool sealsAll)
     {
         _storage?.Dispose();
-        PackReads.Clear();
+        _packReads.Clear();
         _storage = new(
             (SealedBodyStore)store.Bodies, new(_root, objects, sealsAll), new ObjectMetrics(_meters), time, Log,
             objects is null ? null : new WatchedPackReads(BodyStorage.Open(objects), OnPackReadAsync));
@@ -141,7 +151,7 @@ public sealed class SealingEngine : IStoreEngine
 
     private Task OnPackReadAsync(long octets)
     {
-        PackReads.Enqueue(octets);
+        _packReads.Enqueue(octets);
         var work = BeforePackRead;
         BeforePackRead = null;
         return work?.Invoke() ?? Task.CompletedTask;

@@ -35,10 +35,10 @@ public sealed class QueueTests(RunningNode node) : IClassFixture<RunningNode>
             StringComparison.Ordinal);
 
         Assert.Equal(0, (await RunAsync("queue", "retry", $"{ids[1].Value}")).Code);
-        await UntilAsync(async () => await CountAsync("--domain", "queue.test") < 3);
+        await Until.TrueAsync(async () => await CountAsync("--domain", "queue.test") < 3);
         Assert.Equal(1, (await RunAsync("queue", "show", $"{ids[1].Value}")).Code);
         Assert.Equal(0, (await RunAsync("queue", "retry", "--all")).Code);
-        await UntilAsync(async () => await CountAsync("--domain", "queue.test") == 0);
+        await Until.TrueAsync(async () => await CountAsync("--domain", "queue.test") == 0);
         var image = await node.Node.Store.Mailboxes.LoadAsync(mailbox, Cancelled);
         Assert.Equal(3, image!.Inbox.Length);
     }
@@ -91,14 +91,6 @@ public sealed class QueueTests(RunningNode node) : IClassFixture<RunningNode>
     [InlineData("queue list --limit 0")]
     public async Task A_wrong_command_line_is_code_64(string arguments) =>
         Assert.Equal(ExitCode.Usage, (await RunAsync(arguments.Split(' '))).Code);
-
-    private static async Task UntilAsync(Func<Task<bool>> condition)
-    {
-        while (!await condition())
-        {
-            Cancelled.ThrowIfCancellationRequested();
-        }
-    }
 
     private async Task<MailboxId> AddUserAsync(string domain)
     {

@@ -51,11 +51,11 @@ public sealed class LinkHandshakeTests
         await using var two = await LinkHost.StartAsync(2, incarnation: 5, options: Eager);
         one.Links.Expect([two.Row with { Incarnation = new(4) }]);
         two.Links.Expect([one.Row]);
-        await LinkHost.UntilAsync(() => two.Figure("mailcluster.links.dial.failures", "incarnation") > 0);
+        await Until.TrueAsync(() => two.Figure("mailcluster.links.dial.failures", "incarnation") > 0);
         Assert.Empty(one.Heard.Events.Concat(two.Heard.Events));
 
         one.Links.Expect([two.Row]);
-        await LinkHost.UntilAsync(() => one.Links.IsUp(two.Peer) && two.Links.IsUp(one.Peer));
+        await Until.TrueAsync(() => one.Links.IsUp(two.Peer) && two.Links.IsUp(one.Peer));
     }
 
     [Fact]
@@ -64,11 +64,11 @@ public sealed class LinkHandshakeTests
         await using var one = await LinkHost.StartAsync(1, options: Eager);
         await using var two = await LinkHost.StartAsync(2, options: Eager);
         two.Links.Expect([one.Row]);
-        await LinkHost.UntilAsync(() => one.Figure("mailcluster.links.handshakes.refused", "unknown_node") > 0);
+        await Until.TrueAsync(() => one.Figure("mailcluster.links.handshakes.refused", "unknown_node") > 0);
         Assert.False(two.Links.IsUp(one.Peer));
 
         one.Links.Expect([two.Row]);
-        await LinkHost.UntilAsync(() => one.Links.IsUp(two.Peer) && two.Links.IsUp(one.Peer));
+        await Until.TrueAsync(() => one.Links.IsUp(two.Peer) && two.Links.IsUp(one.Peer));
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed class LinkHandshakeTests
         await using var two = await LinkHost.StartAsync(2, options: Eager);
         three.Links.Expect([two.Row]);
         two.Links.Expect([three.Row with { Id = new NodeId(1), Name = "node1" }]);
-        await LinkHost.UntilAsync(() => two.Figure("mailcluster.links.dial.failures", "incarnation") > 0);
+        await Until.TrueAsync(() => two.Figure("mailcluster.links.dial.failures", "incarnation") > 0);
         Assert.Empty(two.Heard.Events);
     }
 
@@ -91,11 +91,10 @@ public sealed class LinkHandshakeTests
         await using var two = await LinkHost.StartAsync(2, options: Eager);
         one.Links.Expect([two.Row]);
         two.Links.Expect([one.Row]);
-        await LinkHost.UntilAsync(() => two.Figure("mailcluster.links.dial.failures", "unreachable") > 1
+        await Until.TrueAsync(() => two.Figure("mailcluster.links.dial.failures", "unreachable") > 1
             && two.Figure("mailcluster.links.address.failures") > 0);
         Assert.Contains("Node.AdvertisedAddress", two.StatusOf(one).LastError, StringComparison.Ordinal);
-        Assert.Contains(two.Log, line => line.Level == LogLevel.Warning
-            && line.Text.Contains("Node.AdvertisedAddress", StringComparison.Ordinal));
+        await two.WaitForLogAsync(LogLevel.Warning, "Node.AdvertisedAddress");
         Assert.Empty(one.Heard.Events.Concat(two.Heard.Events));
     }
 
@@ -105,7 +104,7 @@ public sealed class LinkHandshakeTests
         await using var one = await LinkHost.StartAsync(1, options: Eager);
         await using var two = await LinkHost.StartAsync(2, options: Eager);
         await LinkHost.LinkAsync(one, two);
-        var before = one.Log.Count(line => line.Level > LogLevel.Information);
+        var before = (await one.WarningsUpToNowAsync()).Length;
         for (var outsider = 0; outsider < 200; outsider++)
         {
             using var client = new TcpClient();
@@ -115,19 +114,19 @@ public sealed class LinkHandshakeTests
         }
 
         Assert.True(two.TrySend(one.Peer, "still"));
-        await LinkHost.UntilAsync(() => one.Heard.Count("still") == 1);
-        Assert.InRange(one.Log.Count(line => line.Level > LogLevel.Information) - before, 0, 10);
+        await Until.TrueAsync(() => one.Heard.Count("still") == 1);
+        Assert.InRange((await one.WarningsUpToNowAsync()).Length - before, 0, 10);
     }
 
     private static async Task FailsAsync(LinkHost one, LinkHost two, string reason, string text)
     {
         one.Links.Expect([two.Row]);
         two.Links.Expect([one.Row]);
-        await LinkHost.UntilAsync(() => new[] { one, two }.All(host =>
+        await Until.TrueAsync(() => new[] { one, two }.All(host =>
             host.Figure("mailcluster.links.handshakes.refused", reason) > 0
                 && host.Figure("mailcluster.links.dial.failures", reason) > 0));
         Assert.Empty(one.Heard.Events.Concat(two.Heard.Events));
-        Assert.All(new[] { one, two }, host => Assert.Contains(host.Log, line => line.Level == LogLevel.Warning
-            && line.Text.Contains(text, StringComparison.Ordinal)));
+        await one.WaitForLogAsync(LogLevel.Warning, text);
+        await two.WaitForLogAsync(LogLevel.Warning, text);
     }
 }

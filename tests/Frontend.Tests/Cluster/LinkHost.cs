@@ -90,8 +90,6 @@ internal sealed class LinkHost : IShardHomes, IAsyncDisposable
 
     public NodeRow Row => RowAt(_address);
 
-    public IReadOnlyList<(LogLevel Level, string Text)> Log => _log.Lines;
-
     /// <param name="address">The advertised host:port, or null to advertise the listening address.</param>
     /// <param name="settings">HOCON that overrides the settings of its ActorSystem.</param>
     public static async Task<LinkHost> StartAsync(
@@ -146,7 +144,7 @@ internal sealed class LinkHost : IShardHomes, IAsyncDisposable
             foreach (var other in hosts.Where(other => other != host))
             {
                 // A link is reported as up before its event is raised.
-                await UntilAsync(() => host.Links.IsUp(other.Peer) && host.Heard.WasUp(other.Peer));
+                await Until.TrueAsync(() => host.Links.IsUp(other.Peer) && host.Heard.WasUp(other.Peer));
             }
         }
     }
@@ -157,18 +155,20 @@ internal sealed class LinkHost : IShardHomes, IAsyncDisposable
         var (first, second) = (Akka.Cluster.Cluster.Get(founder._system), Akka.Cluster.Cluster.Get(other._system));
         await first.JoinAsync(first.SelfAddress).WaitAsync(Timeout);
         await second.JoinAsync(first.SelfAddress).WaitAsync(Timeout);
-        await UntilAsync(() => first.FailureDetector.IsMonitoring(second.SelfAddress));
+        await Until.TrueAsync(() => first.FailureDetector.IsMonitoring(second.SelfAddress));
     }
 
-    /// <summary>Polls until the condition holds. The timeout matters only when the test fails.</summary>
-    public static async Task UntilAsync(Func<bool> condition)
+    /// <summary>Waits for a line of the log that has the level and contains the text.</summary>
+    public Task WaitForLogAsync(LogLevel level, string text) => _log.Lines.WaitForLineAsync(
+        line => line.StartsWith($"{level} ", StringComparison.Ordinal) && line.Contains(text, StringComparison.Ordinal),
+        text);
+
+    /// <summary>Returns the warnings and errors that were logged before this call.</summary>
+    public async Task<string[]> WarningsUpToNowAsync()
     {
-        using var bound = new CancellationTokenSource(Timeout);
-        using var looks = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
-        while (!condition())
-        {
-            await looks.WaitForNextTickAsync(bound.Token);
-        }
+        const string Marker = "Marker";
+        var log = await _log.Lines.ReadToMarkerAsync(() => _log.Lines.Add(Marker), line => line == Marker);
+        return [.. log.Split('\n').Where(line => line.Split(' ')[0] is "Warning" or "Error" or "Critical")];
     }
 
     public NodeRow RowAt(string address) => new(
@@ -201,9 +201,8 @@ internal sealed class LinkHost : IShardHomes, IAsyncDisposable
 
     private sealed class LogLines : ILoggerProvider, ILogger
     {
-        private readonly ConcurrentQueue<(LogLevel, string)> _lines = new();
-
-        public IReadOnlyList<(LogLevel, string)> Lines => [.. _lines];
+        /// <summary>Each entry begins with its level, and is one line.</summary>
+        public LogBuffer Lines { get; } = new();
 
         public ILogger CreateLogger(string categoryName) => this;
 
@@ -215,7 +214,7 @@ internal sealed class LinkHost : IShardHomes, IAsyncDisposable
         public void Log<TState>(
             LogLevel logLevel, EventId eventId, TState state, Exception? exception,
             Func<TState, Exception?, string> formatter) =>
-            _lines.Enqueue((logLevel, formatter(state, exception) + exception));
+            Lines.Add($"{logLevel} {formatter(state, exception)}{exception}".ReplaceLineEndings(" "));
 
         public void Dispose()
         {

@@ -32,12 +32,11 @@ public sealed class LinkTlsTests : IDisposable
         await using var two = await LinkHost.StartAsync(2, options: Tls(_authority.Issue("two")));
         await LinkHost.LinkAsync(one, two);
         Assert.True(two.TrySend(one.Peer, "x"));
-        await LinkHost.UntilAsync(() => one.Heard.Count("x") == 1);
+        await Until.TrueAsync(() => one.Heard.Count("x") == 1);
 
         _authority.Issue("one");
         Assert.Equal(files.CertificateFile, _authority.Issue("one").CertificateFile);
-        await LinkHost.UntilAsync(
-            () => one.Log.Any(line => line.Text.Contains("Reloaded", StringComparison.Ordinal)));
+        await one.WaitForLogAsync(LogLevel.Information, "Reloaded");
         await one.JoinAsync(2);
         await LinkHost.LinkAsync(one, two);
     }
@@ -65,20 +64,19 @@ public sealed class LinkTlsTests : IDisposable
             // The certificate had to be valid at startup, so wait until it expires.
             using var pair = System.Security.Cryptography.X509Certificates.X509Certificate2.CreateFromPemFile(
                 files.CertificateFile, files.KeyFile);
-            await LinkHost.UntilAsync(() => pair.NotAfter < DateTime.Now);
+            await Until.TrueAsync(() => pair.NotAfter < DateTime.Now);
         }
 
         one.Links.Expect([two.Row]);
         two.Links.Expect([one.Row]);
-        await LinkHost.UntilAsync(() => one.Figure("mailcluster.links.dial.failures") > 0
+        await Until.TrueAsync(() => one.Figure("mailcluster.links.dial.failures") > 0
             && two.Figure("mailcluster.links.dial.failures") > 0);
         Assert.Empty(one.Heard.Events.Concat(two.Heard.Events));
         if (!isExpired)
         {
-            await LinkHost.UntilAsync(() => one.Figure("mailcluster.links.handshakes.refused", reason) > 0
+            await Until.TrueAsync(() => one.Figure("mailcluster.links.handshakes.refused", reason) > 0
                 && one.Figure("mailcluster.links.dial.failures", reason) > 0);
-            Assert.Contains(one.Log, line => line.Level == LogLevel.Warning
-                && line.Text.Contains("Cluster.CaFile", StringComparison.Ordinal));
+            await one.WaitForLogAsync(LogLevel.Warning, "Cluster.CaFile");
         }
     }
 
@@ -89,7 +87,7 @@ public sealed class LinkTlsTests : IDisposable
         await using var one = await LinkHost.StartAsync(1, options: Tls(_authority.Issue("one")));
         await using var bad = await LinkHost.StartAsync(2, options: Tls(_otherCa.Issue("two")));
         one.Links.Expect([bad.Row]);
-        await LinkHost.UntilAsync(() => one.Figure("mailcluster.links.dial.failures", "certificate_untrusted") > 2);
+        await Until.TrueAsync(() => one.Figure("mailcluster.links.dial.failures", "certificate_untrusted") > 2);
 
         await using var three = await LinkHost.StartAsync(3, options: Tls(_authority.Issue("three")));
         await LinkHost.LinkAsync(one, three);
@@ -143,9 +141,8 @@ public sealed class LinkTlsTests : IDisposable
         await using var two = await LinkHost.StartAsync(2, options: Tls(_authority.Issue("two")) with { Tls = null });
         one.Links.Expect([two.Row]);
         two.Links.Expect([one.Row]);
-        await LinkHost.UntilAsync(() => new[] { one, two }.All(host => host.Log.Any(
-            line => line.Level == LogLevel.Warning
-                && line.Text.Contains("Cluster.MutualTls", StringComparison.Ordinal))));
+        await one.WaitForLogAsync(LogLevel.Warning, "Cluster.MutualTls");
+        await two.WaitForLogAsync(LogLevel.Warning, "Cluster.MutualTls");
         Assert.Empty(one.Heard.Events.Concat(two.Heard.Events));
     }
 

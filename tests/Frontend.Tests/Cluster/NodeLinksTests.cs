@@ -56,10 +56,10 @@ public sealed class NodeLinksTests
         for (var round = 1; round <= 3; round++)
         {
             cable.Cut();
-            await LinkHost.UntilAsync(() => one.Heard.Count("down 2.1") >= round && two.Heard.Count("down 1.1") >= round
+            await Until.TrueAsync(() => one.Heard.Count("down 2.1") >= round && two.Heard.Count("down 1.1") >= round
                 && one.Links.IsUp(two.Peer) && two.Links.IsUp(one.Peer));
             two.TrySend(one.Peer, FormattableString.Invariant($"round {round}"));
-            await LinkHost.UntilAsync(() => one.Heard.Count(FormattableString.Invariant($"round {round}")) == 1);
+            await Until.TrueAsync(() => one.Heard.Count(FormattableString.Invariant($"round {round}")) == 1);
         }
 
         // Up and down events must alternate, and frames may arrive only while the link is up.
@@ -89,13 +89,13 @@ public sealed class NodeLinksTests
         await LinkHost.FormClusterAsync(one, two);
 
         cable.Freeze();
-        await LinkHost.UntilAsync(() => one.Heard.Count("down 2.1") >= 1 && two.Heard.Count("down 1.1") >= 1);
+        await Until.TrueAsync(() => one.Heard.Count("down 2.1") >= 1 && two.Heard.Count("down 1.1") >= 1);
         Assert.False(two.Links.IsUp(one.Peer));
         Assert.True(one.Figure("mailcluster.links.ended", "silent") > 0);
         Assert.Equal([two.Peer], one.Links.Silent);
 
         cable.Thaw();
-        await LinkHost.UntilAsync(
+        await Until.TrueAsync(
             () => one.Links.IsUp(two.Peer) && two.Links.IsUp(one.Peer) && one.Links.Silent.IsEmpty);
     }
 
@@ -110,7 +110,7 @@ public sealed class NodeLinksTests
         await two.JoinAsync(6);
         one.Links.Expect([renewed]);
 
-        await LinkHost.UntilAsync(() => one.Heard.WasUp(renewed.Peer) && two.Heard.Count("up 1.1 v3") == 2);
+        await Until.TrueAsync(() => one.Heard.WasUp(renewed.Peer) && two.Heard.Count("up 1.1 v3") == 2);
         Assert.True(one.Links.IsUp(renewed.Peer));
         Assert.Equal("up 2.5 v3", one.Heard.Events[0]);
         Assert.Equal(["down 2.5", "up 2.6 v3"], one.Heard.Events.TakeLast(2));
@@ -126,15 +126,16 @@ public sealed class NodeLinksTests
         await LinkHost.LinkAsync(one, two);
 
         Assert.True(two.TrySend(one.Peer, "last"));
-        await LinkHost.UntilAsync(() => one.Heard.Count("last") == 1);
+        await Until.TrueAsync(() => one.Heard.Count("last") == 1);
         two.Links.Expect([]);
 
-        await LinkHost.UntilAsync(() => one.Heard.Count("down 2.1") == 1 && two.Heard.Count("down 1.1") == 1);
+        await Until.TrueAsync(() => one.Heard.Count("down 2.1") == 1 && two.Heard.Count("down 1.1") == 1);
         Assert.Equal(["up 2.1 v3", "last", "down 2.1"], one.Heard.Events);
         Assert.Equal(1, one.Figure("mailcluster.links.ended", "peer_left"));
         Assert.Equal(1, two.Figure("mailcluster.links.ended", "not_expected"));
         Assert.True(one.StatusOf(two).HasDropped);
-        Assert.DoesNotContain(one.Log.Concat(two.Log), line => line.Level > LogLevel.Information);
+        Assert.Empty(await one.WarningsUpToNowAsync());
+        Assert.Empty(await two.WarningsUpToNowAsync());
     }
 
     [Fact]
@@ -171,7 +172,7 @@ public sealed class NodeLinksTests
         await LinkHost.LinkAsync(one, two);
 
         await one.Links.LeaveAsync();
-        await LinkHost.UntilAsync(() => two.Heard.Count("down 1.1") == 1);
+        await Until.TrueAsync(() => two.Heard.Count("down 1.1") == 1);
         await one.DisposeAsync();
 
         Assert.Equal(1, two.Figure("mailcluster.links.ended", "peer_left"));

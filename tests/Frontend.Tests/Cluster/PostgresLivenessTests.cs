@@ -18,14 +18,14 @@ public sealed class PostgresLivenessTests(CountedNode node) : IClassFixture<Coun
         var first = cluster.Links.Region;
 
         await cluster.Mail.Engine.WriteAsync(session => session.RunAsync("UPDATE node SET state = 3"), Token);
-        await CountedNode.UntilAsync(async () =>
+        await Until.TrueAsync(async () =>
         {
             Assert.Equal(HttpStatusCode.OK, await StatusAsync("/health/live"));
             return cluster.Links.Region is { } region && region != first;
         });
 
         cluster.Links.Region!.Tell(PoisonPill.Instance, ActorRefs.NoSender);
-        await CountedNode.UntilAsync(async () => await StatusAsync("/health/live") != HttpStatusCode.OK);
+        await Until.TrueAsync(async () => await StatusAsync("/health/live") != HttpStatusCode.OK);
 
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await StatusAsync("/health/live"));
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await StatusAsync("/health/ready"));

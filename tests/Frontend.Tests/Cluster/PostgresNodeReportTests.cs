@@ -27,7 +27,7 @@ public sealed class PostgresNodeReportTests : IAsyncLifetime
         _nodes.AddRange(_first.Running, await _first.StartAsync("b"), await _first.StartAsync("c"));
         foreach (var services in _nodes.Select(node => node.Node.Services))
         {
-            await CountedNode.UntilAsync(() => new(services.GetRequiredService<NodeStatus>().Reasons is []));
+            await Until.TrueAsync(() => services.GetRequiredService<NodeStatus>().Reasons is []);
             await services.GetRequiredService<JobRunner>().DisposeAsync();
         }
     }
@@ -56,7 +56,7 @@ public sealed class PostgresNodeReportTests : IAsyncLifetime
         await ConnectAsync(_nodes[0], user, 30);
         var rebalancing = _nodes[0].Node.Services.GetJobs().Single(job => job.Name == "session-rebalancing");
         Assert.Equal(0, await CountAsync(
-            () => CountedNode.UntilAsync(async () => (await rebalancing.Batch("", Token)).IsMore)));
+            () => Until.TrueAsync(async () => (await rebalancing.Batch("", Token)).IsMore)));
         await _clients[0].ReadAsync("* BYE Moving idle sessions");
 
         await _first.SqlAsync("DROP TRIGGER check_old_node ON node");
@@ -102,9 +102,12 @@ public sealed class PostgresNodeReportTests : IAsyncLifetime
     }
 
     /// <summary>Leaves out the moves of shards, which go on for a while after a node has joined.</summary>
-    private async Task<int> CountAsync(Func<Task> work) => (await _proxy.RecordAsync(work)).Count(
-        trip => trip.Sql.Contains("pg_notify", StringComparison.Ordinal)
+    private async Task<int> CountAsync(Func<Task> work)
+    {
+        var trips = await RunningNode.RecordAsync(_proxy, work, _nodes);
+        return trips.Count(trip => trip.Sql.Contains("pg_notify", StringComparison.Ordinal)
             && !trip.Sql.Contains("mailcluster_cluster", StringComparison.Ordinal));
+    }
 
     private sealed class ProxiedNode(PostgresProxy proxy) : ManagedNode(isCluster: true)
     {

@@ -229,7 +229,7 @@ public sealed class ShardPlacementTests
                 if (node < members)
                 {
                     ClusterOf(node).Join(AddressOf(0));
-                    await LinkHost.UntilAsync(
+                    await Until.TrueAsync(
                         () => ClusterOf(0).State.Members.Count(member => member.Status == MemberStatus.Up) > node);
                 }
             }

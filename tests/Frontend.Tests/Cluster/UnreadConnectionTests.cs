@@ -27,15 +27,15 @@ public sealed class UnreadConnectionTests
         one.Actors.EventStream.Subscribe(failures, typeof(DisassociatedEvent));
         cable.Freeze();
         one.Links.Expect([two.Row]);
-        await LinkHost.UntilAsync(() => cable.Connections >= 3);
+        await Until.TrueAsync(() => cable.Connections >= 3);
 
         // The inbound connection waits for the third attempt. That succeeds after the second has cleared its entry.
         two.Links.Expect([one.Row]);
-        await LinkHost.UntilAsync(() => failures.Count >= 2);
+        await Until.TrueAsync(() => failures.Count >= 2);
         cable.Thaw();
 
-        await LinkHost.UntilAsync(() => one.Links.IsUp(two.Peer) && two.Links.IsUp(one.Peer));
-        await LinkHost.UntilAsync(() => two.TrySend(one.Peer, "linked") && one.Heard.Count("linked") > 0);
+        await Until.TrueAsync(() => one.Links.IsUp(two.Peer) && two.Links.IsUp(one.Peer));
+        await Until.TrueAsync(() => two.TrySend(one.Peer, "linked") && one.Heard.Count("linked") > 0);
     }
 
     private sealed class FailedAttempts(Action atFirst) : MinimalActorRef

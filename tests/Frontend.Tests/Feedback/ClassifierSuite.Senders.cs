@@ -144,7 +144,7 @@ public abstract partial class ClassifierSuite
         {
             await Node.SendAsync(
                 author, sales, $"From: {author}\nSubject: CHEA\nComments: {author}\nIn-Reply-To: <1@a>\n\n{Offer}");
-            await FeedbackNode.UntilAsync(async () => await FindAsync(Bob, author) != "nowhere");
+            await Until.TrueAsync(async () => await FindAsync(Bob, author) != "nowhere");
             return await FindAsync(Bob, author);
         }
     }
@@ -165,7 +165,7 @@ public abstract partial class ClassifierSuite
         }
 
         Assert.Matches("^INBOX", await DeliverAsync(shop, Ann, Minutes));
-        await FeedbackNode.UntilAsync(async () => await LessonsAsync(Ann) is []);
+        await Until.TrueAsync(async () => await LessonsAsync(Ann) is []);
         Assert.Matches("^INBOX", await DeliverAsync(shop, Ann, Minutes));
         await MoveAsync(Ann, "Invoices", "Junk", 0);
         Assert.Matches("^Junk", await DeliverAsync(shop, Ann, Minutes));
@@ -215,7 +215,7 @@ public abstract partial class ClassifierSuite
         await Node.Service<SenderVolumeStore>().TrimAsync(Cancelled);
 
         // Forgetting what the model was built from starts a training.
-        await FeedbackNode.UntilAsync(async () =>
+        await Until.TrueAsync(async () =>
         {
             await Node.SqlAsync("UPDATE junk_model SET lessons = '' RETURNING ''");
             return (await DeliverAsync(billing, Ann, Offer)).StartsWith("INBOX", StringComparison.Ordinal);
@@ -228,7 +228,7 @@ public abstract partial class ClassifierSuite
     {
         await Node.SendAsync(sender, recipients, $"From: {sender}\nMessage-ID: <1@a>\n\nhello", login: Ann);
         var mailbox = (await AccountAsync(Ann)).Id.Value;
-        await FeedbackNode.UntilAsync(async () =>
+        await Until.TrueAsync(async () =>
             await Node.SqlAsync("SELECT '' FROM sent_message WHERE mailbox = $1", mailbox) is [_, _, ..]);
         return mailbox;
     }

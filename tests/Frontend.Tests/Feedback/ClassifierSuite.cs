@@ -58,12 +58,12 @@ public abstract partial class ClassifierSuite(FeedbackNode node) : LearningUsers
         Assert.Equal("INBOX 0", await DeliverAsync(shop, Ann, Offer));
         await FlagAsync(Ann, MessageFlags.None, "Junk");
         var toBoth = await SendAsync(news, $"{Ann} {Bob}", Minutes);
-        await FeedbackNode.UntilAsync(async () => await FindAsync(Ann, toBoth) != "nowhere");
+        await Until.TrueAsync(async () => await FindAsync(Ann, toBoth) != "nowhere");
         Assert.Matches("^Junk", await FindAsync(Ann, toBoth));
         Assert.Matches("^INBOX", await FindAsync(Bob, toBoth));
 
         var mailbox = (await AccountAsync(Ann)).Id.Value;
-        await FeedbackNode.UntilAsync(async () =>
+        await Until.TrueAsync(async () =>
             await Node.SqlAsync("SELECT '' FROM sender_verdict WHERE mailbox = $1", mailbox) is [_, _]);
         await Node.SqlAsync("DELETE FROM junk_lesson WHERE mailbox = $1 AND kind = 2 RETURNING ''", mailbox);
         Assert.Equal("INBOX 0", await DeliverAsync(shop, Ann, Offer));
@@ -101,7 +101,7 @@ public abstract partial class ClassifierSuite(FeedbackNode node) : LearningUsers
         await Node.OkAsync($"user forward {Ann} home@{_far}");
         await AssertDeliveredAsync(Ann, "the user only forwards");
         var mailbox = (await AccountAsync(Ann)).Id.Value;
-        await FeedbackNode.UntilAsync(async () =>
+        await Until.TrueAsync(async () =>
             await Node.SqlAsync("SELECT '' FROM mailbox_protocol WHERE mailbox = $1", mailbox) is [_, _]);
 
         await Node.OkAsync($"user passwd postmaster@{Judged} --password", FeedbackNode.Password);
@@ -132,7 +132,7 @@ public abstract partial class ClassifierSuite(FeedbackNode node) : LearningUsers
         await Node.AppendAsync(Ann, "Junk", ["not filed by the classifier"]);
         await MoveAsync(Ann, "Junk", "INBOX", [.. Enumerable.Range(2, 11)]);
 
-        await FeedbackNode.UntilAsync(async () => (await Node.OkAsync($"junk learning {Judged}")).Contains(
+        await Until.TrueAsync(async () => (await Node.OkAsync($"junk learning {Judged}")).Contains(
             "10 of 12 filed messages (83.33 %). The threshold is 98, raised from 80.", StringComparison.Ordinal));
         Assert.Contains(
             $"The threshold is 80; raised above that for {Judged}.", await Node.OkAsync("junk lessons"),

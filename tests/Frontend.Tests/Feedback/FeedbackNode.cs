@@ -20,22 +20,10 @@ public sealed class PostgresFeedbackNode() : FeedbackNode(isCluster: true), ICol
 /// <summary>A node that learns junk, handles reports and sends webhook events. Its DNS is on loopback.</summary>
 public abstract class FeedbackNode(bool isCluster) : ManagedNode(isCluster, hasMasterKey: true)
 {
-    private static readonly TimeSpan s_patience = TimeSpan.FromMinutes(2);
-
     /// <summary>The port at which the node expects remote mail servers.</summary>
     public int RemotePort { get; } = FreePort.Reserve();
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
-
-    public static async Task UntilAsync(Func<Task<bool>> isTrue)
-    {
-        using var deadline = new CancellationTokenSource(s_patience);
-        using var polls = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-        while (!await isTrue())
-        {
-            await polls.WaitForNextTickAsync(deadline.Token);
-        }
-    }
 
     /// <summary>Adds a remote domain whose SPF record allows loopback, and returns its name.</summary>
     public string AddSendingDomain()

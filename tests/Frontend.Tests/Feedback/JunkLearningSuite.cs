@@ -37,7 +37,7 @@ public sealed class PostgresJunkLearningTests(PostgresFeedbackNode node) : JunkL
         Assert.NotNull(await locked.Task);
 
         var optOut = Node.Service<JunkModelStore>().SetOptedOutAsync(account.Tenant, isOut: true, Cancelled);
-        await FeedbackNode.UntilAsync(async () =>
+        await Until.TrueAsync(async () =>
             await Node.SqlAsync("SELECT '' FROM tenant_junk_opt_out WHERE tenant = $1", account.Tenant.Value) is [_]);
         release.SetResult(true);
         await Task.WhenAll(job, optOut);
@@ -177,7 +177,7 @@ public abstract class JunkLearningSuite(FeedbackNode node) : LearningUsers(node)
             + "SELECT mailbox, body, octets, 2, 1, 1 FROM message WHERE mailbox IN ($1, $2) RETURNING ''",
             (await AccountAsync(ann)).Id.Value, (await AccountAsync(bob)).Id.Value);
 
-        await FeedbackNode.UntilAsync(
+        await Until.TrueAsync(
             async () => await LessonsAsync(ann) is [] && await LessonsAsync(bob) is ["3", "3"]);
         await Node.OkAsync($"junk learning {domain} off");
     }
@@ -203,7 +203,7 @@ public abstract class JunkLearningSuite(FeedbackNode node) : LearningUsers(node)
 
         Assert.Single(await correspondents.FilterAsync([ann.Id.Mailbox], $"y@{far}", Cancelled));
         Assert.Equal("forged", Assert.Single(await Node.ReadAsync(ann.Address, "Junk")).Subject);
-        await FeedbackNode.UntilAsync(async () =>
+        await Until.TrueAsync(async () =>
             await Node.SqlAsync("SELECT '' FROM correspondent WHERE mailbox = $1", ann.Id.Value) is [_]);
     }
 
@@ -222,7 +222,7 @@ public abstract class JunkLearningSuite(FeedbackNode node) : LearningUsers(node)
         var entries = (await quarantine.SearchOfUserAsync(asAnn, ann.Address, null, default, Cancelled)).Value!.Items;
         var (blocked, forged) = (entries[0], entries[1]);
         await Node.OkAsync($"quarantine set {domain} --digest on");
-        await FeedbackNode.UntilAsync(async () => await Node.ReadAsync(ann.Address, "INBOX") is [_]);
+        await Until.TrueAsync(async () => await Node.ReadAsync(ann.Address, "INBOX") is [_]);
 
         Assert.Contains(
             "Subject: Grüße http: //bad.test",
@@ -242,7 +242,7 @@ public abstract class JunkLearningSuite(FeedbackNode node) : LearningUsers(node)
         Assert.Null(await quarantine.ReleaseOfUserAsync(asAnn, ann.Address, forged.Id, Cancelled));
         Assert.Equal(["2"], await LessonsAsync(ann.Address));
         await Node.Service<QuarantineDigest>().CreateJob().Batch("", Cancelled);
-        await FeedbackNode.UntilAsync(async () => (await Node.ReadAsync(ann.Address, "INBOX")).Count > 1);
+        await Until.TrueAsync(async () => (await Node.ReadAsync(ann.Address, "INBOX")).Count > 1);
         Assert.Single(
             await Node.ReadAsync(ann.Address, "INBOX"),
             message => message.Subject!.Contains("quarantine", StringComparison.Ordinal));
@@ -262,7 +262,7 @@ public abstract class JunkLearningSuite(FeedbackNode node) : LearningUsers(node)
 
         await Node.OkAsync($"quarantine set {domain} --digest on");
 
-        await FeedbackNode.UntilAsync(async () => await Node.ReadAsync($"ann@{domain}", "INBOX") is [_]);
+        await Until.TrueAsync(async () => await Node.ReadAsync($"ann@{domain}", "INBOX") is [_]);
         var digest = (await Node.ReadAsync($"ann@{domain}", "INBOX"))[0];
         Assert.Equal("Neue Nachrichten in Ihrer Quarantäne", digest.Subject);
         Assert.Matches(@"Betreff:  Save\s+Läuft ab: \d\d\.\d\d\.\d{4}", digest.TextBody);

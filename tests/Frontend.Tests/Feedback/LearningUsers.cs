@@ -24,7 +24,7 @@ public abstract class LearningUsers(FeedbackNode node)
     protected async Task<string[]> LessonsAsync(string address) => await node.SqlAsync(
         "SELECT CAST(kind AS text) FROM junk_lesson WHERE mailbox = $1", (await AccountAsync(address)).Id.Value);
 
-    protected Task UntilStateAsync(string state) => FeedbackNode.UntilAsync(async () =>
+    protected Task UntilStateAsync(string state) => Until.TrueAsync(async () =>
         (await node.Service<LearningOperations>().ShowAsync(Caller.Host, Cancelled)).Value!.Classifier == state);
 
     /// <summary>Has a user archive twelve wanted messages and move twelve offers of a domain to Junk.</summary>

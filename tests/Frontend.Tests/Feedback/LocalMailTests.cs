@@ -67,7 +67,7 @@ public sealed class LocalMailTests(SqliteFeedbackNode node)
         await runner.RunAsync(null, TestContext.Current.CancellationToken);
         await runner.RunAsync(null, TestContext.Current.CancellationToken);
 
-        await FeedbackNode.UntilAsync(async () => await node.ReadAsync($"{reader}@{domain}", "INBOX") is not []
+        await Until.TrueAsync(async () => await node.ReadAsync($"{reader}@{domain}", "INBOX") is not []
             && await node.ReadAsync($"bob@{domain}", "INBOX") is not []);
         var bounce = Assert.Single(await node.ReadAsync($"{reader}@{domain}", "INBOX"));
         Assert.Contains($"rfc822;{bad}", bounce.ToString(), StringComparison.Ordinal);

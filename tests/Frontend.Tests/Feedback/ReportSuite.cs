@@ -110,7 +110,7 @@ public abstract class ReportSuite(FeedbackNode node)
             await node.SendAsync(ann, $"x@{far}", $"From: {ann}\nMessage-ID: <{id}@{domain}>\n\ntext", login: ann);
         }
 
-        await FeedbackNode.UntilAsync(async () => (await ReadRemoteAsync(remote, far)).Count == 2
+        await Until.TrueAsync(async () => (await ReadRemoteAsync(remote, far)).Count == 2
             && await node.SqlAsync("SELECT '' FROM spool WHERE sender = $1", ann) is []);
         await using var receiver = await EventReceiver.StartAsync("127.0.0.2");
         await node.OkAsync($"webhook add {receiver.Url} --tenant {domain} --events mail.complaint");
@@ -132,7 +132,7 @@ public abstract class ReportSuite(FeedbackNode node)
         Assert.Equal(
             [ElsewhereRows.HeldForComplaints],
             await node.SqlAsync("SELECT last_error FROM spool WHERE sender = $1", ann));
-        await FeedbackNode.UntilAsync(async () => await node.ReadAsync(ann, "INBOX") is [_]);
+        await Until.TrueAsync(async () => await node.ReadAsync(ann, "INBOX") is [_]);
         Assert.Contains("complaints", (await node.ReadAsync(ann, "INBOX"))[0].TextBody, StringComparison.Ordinal);
         var export = node.NewPath();
         await node.OkAsync($"export tenant {domain}", export);
@@ -140,7 +140,7 @@ public abstract class ReportSuite(FeedbackNode node)
         Assert.Contains(
             "has released", await node.OkAsync($"import export --tenant {domain}", export), StringComparison.Ordinal);
         await node.SendAsync(ann, $"x@{far}", $"From: {ann}\n\ntext", login: ann);
-        await FeedbackNode.UntilAsync(async () => (await ReadRemoteAsync(remote, far)).Count == 3);
+        await Until.TrueAsync(async () => (await ReadRemoteAsync(remote, far)).Count == 3);
 
         async Task ComplainAsync(string id, bool isSigned)
         {
@@ -170,7 +170,7 @@ public abstract class ReportSuite(FeedbackNode node)
         await node.SendAsync("x@forger.test", ann, $"From: x@{far}\n\ntext");
         await node.SendAsync("x@forger.test", ann, $"From: x@{junk}\n\ntext");
         await node.SendAsync(ann, $"x@{far}", $"From: {ann}\n\ntext", login: ann);
-        await FeedbackNode.UntilAsync(async () => await ReadRemoteAsync(remote, far) is [_]);
+        await Until.TrueAsync(async () => await ReadRemoteAsync(remote, far) is [_]);
 
         await node.Service<ReportCounts>().CreateJob().Batch("", Cancelled);
         await node.SqlAsync("UPDATE report_count SET day = day - 2 RETURNING ''");
@@ -179,7 +179,7 @@ public abstract class ReportSuite(FeedbackNode node)
         {
         }
 
-        await FeedbackNode.UntilAsync(
+        await Until.TrueAsync(
             async () => await node.SqlAsync("SELECT '' FROM spool WHERE (marks & 256) <> 0") is []);
         var files = (await ReadRemoteAsync(remote, far)).Skip(1).Select(Unpack).Order(StringComparer.Ordinal).ToList();
         Assert.Equal(2, files.Count);

@@ -120,7 +120,7 @@ public abstract class WebhookSuite(FeedbackNode node)
 
         var row = await node.SqlAsync(
             "UPDATE spool SET queued = queued - 86400000 WHERE sender = $1 RETURNING CAST(id AS text)", ann);
-        await FeedbackNode.UntilAsync(async () =>
+        await Until.TrueAsync(async () =>
         {
             await node.RunAsync($"queue retry {row[0]}");
             return receiver.Waiting > 0;
@@ -257,7 +257,7 @@ public abstract class WebhookSuite(FeedbackNode node)
 
         await node.OkAsync($"user add cy@{domain}");
 
-        await FeedbackNode.UntilAsync(async () => (await receiver.NextAsync()).Type == "account.changed");
+        await Until.TrueAsync(async () => (await receiver.NextAsync()).Type == "account.changed");
         Assert.Equal(["0"], await node.SqlAsync($"SELECT CAST(pauses AS text) FROM webhook WHERE id = {id}"));
         await node.OkAsync($"webhook remove {id}");
         ended.SetResult(200);
@@ -288,6 +288,6 @@ public abstract class WebhookSuite(FeedbackNode node)
         return (added.GetProperty("id").GetString()!, added.GetProperty("secret").GetString()!);
     }
 
-    private Task UntilShownAsync(string id, string text) => FeedbackNode.UntilAsync(async () =>
+    private Task UntilShownAsync(string id, string text) => Until.TrueAsync(async () =>
         (await node.OkAsync($"webhook show {id}")).Contains(text, StringComparison.Ordinal));
 }

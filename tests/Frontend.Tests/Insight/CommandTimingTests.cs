@@ -153,7 +153,7 @@ public sealed class CommandTimingTests(SqliteInsightNode node) : IClassFixture<S
         using var ann = await node.ImapAsync($"ann@{d}");
         log.Value = before with { SlowCommands = TimeSpan.FromTicks(1) };
         await ann.ImapAsync("RENAME Archive Old");
-        var slow = await node.LoggedAsync(1040, "RENAME");
+        var slow = await node.LoggedAsync(1040, "RENAME", $"ann@{d}");
         log.Value = before;
         await ann.ImapAsync("LOGOUT");
 

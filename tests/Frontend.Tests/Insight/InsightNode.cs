@@ -40,23 +40,13 @@ public abstract class InsightNode(bool isCluster) : ManagedNode(isCluster)
     /// <summary>Waits until the node has timed exactly this many commands of one kind.</summary>
     public async Task AssertTimedAsync(int count, string protocol, string command, string result)
     {
-        await LifecycleNode.UntilAsync(async () => (await TimedAsync(protocol, command, result)).Count >= count);
+        await Until.TrueAsync(async () => (await TimedAsync(protocol, command, result)).Count >= count);
         Assert.Equal(count, (await TimedAsync(protocol, command, result)).Count);
     }
 
-    /// <summary>Waits for a line of the log that has the event and contains the text.</summary>
-    public async Task<JsonElement> LoggedAsync(int id, string text)
-    {
-        string? found = null;
-        await LifecycleNode.UntilAsync(() =>
-        {
-            var lines = Encoding.UTF8.GetString(Running.Log!.ToArray()).Split('\n')[..^1];
-            found = Array.FindLast(lines, line => line.Contains($"\"event\":{id},", StringComparison.Ordinal)
-                && line.Contains(text, StringComparison.Ordinal));
-            return Task.FromResult(found is not null);
-        });
-        return JsonElement.Parse(found!);
-    }
+    /// <summary>Waits for a line of the log that has the event and contains the texts.</summary>
+    public async Task<JsonElement> LoggedAsync(int id, params string[] texts) =>
+        JsonElement.Parse(await Running.WaitForLogAsync([$"\"event\":{id},", .. texts]));
 
     internal async Task<LineClient> ImapAsync(string user, RunningNode? node = null)
     {

@@ -75,7 +75,7 @@ public sealed class ProtocolLogTests(SqliteInsightNode node) : IClassFixture<Sql
             await smtp.AskAsync("HELO printer.example\r\nQUIT", "221");
         }
 
-        await LifecycleNode.UntilAsync(
+        await Until.TrueAsync(
             async () => (await node.OkAsync($"protocol-log show {id}")).Contains("Quit", StringComparison.Ordinal));
         Assert.Contains($"{id}\t127.0.0.1\trunning", await node.OkAsync("protocol-log list"), StringComparison.Ordinal);
         await node.OkAsync($"protocol-log stop {id}");

@@ -95,7 +95,7 @@ public abstract partial class MutatedCallSuite(WriteNodes nodes)
     {
         using var ann = await nodes.NewUserAsync();
         var (words, random, failures) = (await PrepareAsync(ann), new Random(TestSeed.Get()), new List<string>());
-        var earlier = ReadWarnings().ToArray();
+        var earlier = await ReadWarningsAsync();
         foreach (var method in nodes.All[0].Node.Services.GetRequiredService<JmapFeatures>().All
             .SelectMany(feature => feature.Methods).Select(method => method.Name))
         {
@@ -114,10 +114,9 @@ public abstract partial class MutatedCallSuite(WriteNodes nodes)
             {
                 await CheckAsync(method, mutant, "\"server(Fail|PartialFail|Unavailable)\"");
             }
-
-            failures.AddRange([.. ReadWarnings().Except([.. earlier, .. failures])]);
         }
 
+        failures.AddRange((await ReadWarningsAsync()).Except(earlier));
         Assert.True(failures.Count == 0, string.Join('\n', failures));
 
         string Fill(string json) => Word()
@@ -167,8 +166,11 @@ public abstract partial class MutatedCallSuite(WriteNodes nodes)
     [GeneratedRegex(@"^.{0,60}\b(warn|error|fatal|crit).*", RegexOptions.Multiline | RegexOptions.IgnoreCase)]
     private static partial Regex Warning();
 
-    private IEnumerable<string> ReadWarnings() => nodes.All
-        .SelectMany(node => Warning().Matches(Encoding.UTF8.GetString(node.Log!.ToArray()))).Select(line => line.Value);
+    private async Task<string[]> ReadWarningsAsync()
+    {
+        var logs = await Task.WhenAll(nodes.All.Select(node => node.LogUpToNowAsync()));
+        return [.. logs.SelectMany(log => Warning().Matches(log)).Select(line => line.Value)];
+    }
 
     private async Task<Dictionary<string, string>> PrepareAsync(JmapClient ann)
     {

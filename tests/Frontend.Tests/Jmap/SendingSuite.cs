@@ -8,7 +8,6 @@ using MailCluster.Testing;
 using MailKit;
 using MimeKit;
 using Xunit;
-using static MailCluster.Frontend.Tests.Lifecycle.LifecycleNode;
 
 namespace MailCluster.Frontend.Tests.Jmap;
 
@@ -219,7 +218,8 @@ public abstract partial class SendingSuite(ManagedNode node) : IAsyncLifetime
         }));
 
         Assert.Equal(["EmailSubmission/set 0", "Email/set 0"], responses.Select(one => $"{one![0]} {one[2]}"));
-        await UntilAsync(async () => await node.SqlAsync("SELECT '' FROM spool WHERE sender = $1", $"info@{_d}") is []);
+        await Until.TrueAsync(
+            async () => await node.SqlAsync("SELECT '' FROM spool WHERE sender = $1", $"info@{_d}") is []);
         var sent = await Ann.CallAsync("Email/query", new { accountId, filter = new { inMailbox } });
         Assert.Equal(isMovedByClient, Assert.Single(JmapClient.Texts(sent["ids"])) == good);
         var others = new { inMailboxOtherThan = new[] { inMailbox } };
@@ -316,7 +316,7 @@ public abstract partial class SendingSuite(ManagedNode node) : IAsyncLifetime
     {
         using var client = await node.LogInAsync($"{user}@{_d}");
         await client.Inbox.OpenAsync(FolderAccess.ReadOnly, Cancelled);
-        await UntilAsync(async () =>
+        await Until.TrueAsync(async () =>
         {
             await client.NoOpAsync(Cancelled);
             return client.Inbox.Count > 0;

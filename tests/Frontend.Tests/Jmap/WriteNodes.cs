@@ -82,8 +82,8 @@ public abstract class WriteNodes(int count) : IAsyncLifetime
 
         await node.InitializeAsync();
         All.Add(node);
-        await CountedNode.UntilAsync(() => new(All.All(one => MailboxId.Shards / All.Count
-            == Enumerable.Range(0, MailboxId.Shards).Count(shard => Owns(one, new ShardId(0, shard))))));
+        await Until.TrueAsync(() => All.All(one => MailboxId.Shards / All.Count
+            == Enumerable.Range(0, MailboxId.Shards).Count(shard => Owns(one, new ShardId(0, shard)))));
     }
 
     internal async Task<string> AdminAsync(string method, string path, object? body = null)

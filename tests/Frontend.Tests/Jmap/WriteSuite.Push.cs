@@ -125,7 +125,7 @@ public abstract partial class WriteSuite
         Assert.Equal("jmap", (string?)Assert.Single(sessions.AsArray())!["protocol"]);
         await nodes.AdminAsync(method, $"users/{ann.Address}/{path}", JsonNode.Parse(Json(body)));
         Assert.Null(await events.NextAsync());
-        await CountedNode.UntilAsync(async () => await NumberAsync(ann, Subscriptions) == left);
+        await Until.TrueAsync(async () => await NumberAsync(ann, Subscriptions) == left);
     }
 
     [Fact]
@@ -158,7 +158,7 @@ public abstract partial class WriteSuite
         nodes.Push.NextStatus["phone"] = 410;
         await ImportAsync(ann);
         await ExpectAsync();
-        await CountedNode.UntilAsync(async () => await NumberAsync(ann, Subscriptions) == 1);
+        await Until.TrueAsync(async () => await NumberAsync(ann, Subscriptions) == 1);
         Assert.Equal((0, 0), (nodes.Push.CountUnread("phone"), nodes.Push.CountUnread("unverified")));
 
         async Task ExpectAsync() => Assert.Equal(
@@ -204,7 +204,7 @@ public abstract partial class WriteSuite
             (await app.CallAsync("PushSubscription/get")).ToJsonString());
 
         await nodes.AdminAsync("DELETE", $"users/{ann.Address}/app-passwords/tablet");
-        await CountedNode.UntilAsync(async () => await NumberAsync(ann, Subscriptions) == 1);
+        await Until.TrueAsync(async () => await NumberAsync(ann, Subscriptions) == 1);
         Assert.Null(await UpdateAsync(ann, own, "'types':null"));
         Assert.Equal(1, await NumberAsync(ann, Subscriptions));
     }

@@ -34,24 +34,13 @@ public abstract partial class LifecycleNode(bool isCluster) : ManagedNode(isClus
         await client.SendAsync(message, Cancelled);
     }
 
-    public static async Task UntilAsync(Func<Task<bool>> condition)
-    {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Cancelled);
-        deadline.CancelAfter(TimeSpan.FromMinutes(1));
-        using var polls = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        while (!await condition())
-        {
-            await polls.WaitForNextTickAsync(deadline.Token);
-        }
-    }
-
     public async Task ReceiveAsync(string to, string subject = "Hello", string from = "customer@sink.test")
     {
         using var client = await ConnectAsync<SmtpClient>("gateway");
         await SendAsync(client, from, to, subject);
     }
 
-    public Task WaitForMessagesAsync(string address, int count) => UntilAsync(async () => count == (await SqlAsync(
+    public Task WaitForMessagesAsync(string address, int count) => Until.TrueAsync(async () => count == (await SqlAsync(
         "SELECT 'x' FROM message m JOIN account a ON a.id = m.mailbox JOIN domain d ON d.id = a.domain "
         + "WHERE a.folded || '@' || d.folded = $1", address)).Length);
 

@@ -54,7 +54,7 @@ public abstract partial class LifecycleSuite
 
         Assert.Equal(
             "administrator", WayIn.OfUser.Single(way => left.Contains(way.Title, StringComparison.Ordinal)).Kind);
-        await LifecycleNode.UntilAsync(
+        await Until.TrueAsync(
             async () => await Record.ExceptionAsync(() => device.NoOpAsync(Cancelled)) is not null);
         await Assert.ThrowsAsync<AuthenticationException>(() => node.LogInAsync(cy, phone.Value.Password));
         using var successor = await node.LogInAsync(cy, NextPassword);
@@ -219,7 +219,7 @@ public abstract partial class LifecycleSuite
         await FinishJobAsync("terminated-tenants");
 
         await node.WaitForMessagesAsync($"ann@{other}", 1);
-        await LifecycleNode.UntilAsync(async () => await QueuedAsync($"far.{d}") is []);
+        await Until.TrueAsync(async () => await QueuedAsync($"far.{d}") is []);
         await ArrivesAsync(far, $"kim@far.{d}");
         Has("5.2.1", far.Taken[0].Text);
     }
@@ -281,7 +281,7 @@ public abstract partial class LifecycleSuite
         Assert.Equal(status, await GetAsync($"/dav/calendars/{ann}/default/", ann));
         Assert.DoesNotMatch(text, await FailureAsync(smtp, new SaslMechanismScramSha256(ann, "wrong")));
         var trace = "";
-        await LifecycleNode.UntilAsync(async () =>
+        await Until.TrueAsync(async () =>
         {
             trace = await CallAsync("GET", $"trace?address={ann}");
             return trace.Contains("wrong password", StringComparison.Ordinal);
@@ -335,7 +335,7 @@ public abstract partial class LifecycleSuite
 
         await node.OkAsync($"user mail-invitation ann@{d} --to ann@typo.{d}");
 
-        await LifecycleNode.UntilAsync(async () => (await CallAsync("GET", "audit", token: token))
+        await Until.TrueAsync(async () => (await CallAsync("GET", "audit", token: token))
             .Contains($"typo.{d} does not exist", StringComparison.Ordinal));
     }
 

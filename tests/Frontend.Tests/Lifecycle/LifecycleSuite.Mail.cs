@@ -74,7 +74,7 @@ public abstract partial class LifecycleSuite
         await OutlastAsync(d, 1);
         Assert.Equal(0, await ArrivedAsync());
         await node.OkAsync($"tenant unlock {d}");
-        await LifecycleNode.UntilAsync(async () => await ArrivedAsync() == 4);
+        await Until.TrueAsync(async () => await ArrivedAsync() == 4);
         await node.WaitForMessagesAsync($"ann@{other}", 1);
 
         ValueTask<long?> ArrivedAsync() => sink.Node.Services.GetRequiredService<ISqlEngine>()
@@ -90,7 +90,7 @@ public abstract partial class LifecycleSuite
         node.Dns.SetFault($"far.{d}", DnsFault.ServerFailure);
         await SubmitAsync($"ann@{d}");
         await SubmitAsync($"ann@{other}");
-        await LifecycleNode.UntilAsync(
+        await Until.TrueAsync(
             async () => await node.SqlAsync("SELECT domain FROM domain_trouble WHERE domain = $1", $"far.{d}") is [_]);
         await node.OkAsync(command + d);
 
@@ -153,10 +153,10 @@ public abstract partial class LifecycleSuite
     /// <summary>Makes the copies decades old, and checks that an attempt keeps them and renews their time.</summary>
     private async Task OutlastAsync(string domain, int count)
     {
-        await LifecycleNode.UntilAsync(AreKeptAsync);
+        await Until.TrueAsync(AreKeptAsync);
         await node.SqlAsync("UPDATE spool SET queued = 1 WHERE destination = $1", domain);
         await node.OkAsync("queue retry --all");
-        await LifecycleNode.UntilAsync(AreKeptAsync);
+        await Until.TrueAsync(AreKeptAsync);
 
         async Task<bool> AreKeptAsync() => count == (await QueuedAsync(domain))
             .Count(static row => row.LastError == LockedMail.Reply.ToString() && row.Queued.Year > 1970);

@@ -81,7 +81,7 @@ public abstract partial class LifecycleSuite
 
         await Assert.ThrowsAsync<SmtpCommandException>(() => node.SubmitAsync($"ann@{other}", $"ann@{d}"));
 
-        await LifecycleNode.UntilAsync(async () => await TraceOfAsync(other) is [{ Event: "refused" }]);
+        await Until.TrueAsync(async () => await TraceOfAsync(other) is [{ Event: "refused" }]);
         Assert.Empty(await TraceOfAsync(d));
     }
 
@@ -99,7 +99,7 @@ public abstract partial class LifecycleSuite
 
         await node.Service<PasswordResets>().SendAsync(master.Address, new(IPAddress.Loopback, []), Cancelled);
 
-        await LifecycleNode.UntilAsync(async () => (await CallAsync("GET", "audit", token: token))
+        await Until.TrueAsync(async () => (await CallAsync("GET", "audit", token: token))
             .Contains("account-mail.bounced", StringComparison.Ordinal));
         await node.WaitForMessagesAsync($"ann@{d}", 0);
     }
@@ -113,7 +113,7 @@ public abstract partial class LifecycleSuite
 
         await node.OkAsync($"domain rename {d} {renamed}");
 
-        await LifecycleNode.UntilAsync(async () => await node.Service<IDirectoryStore>()
+        await Until.TrueAsync(async () => await node.Service<IDirectoryStore>()
             .FindDomainAsync(renamed, Cancelled) is { LastMx: MxLocation.Elsewhere });
     }
 
@@ -129,7 +129,7 @@ public abstract partial class LifecycleSuite
         await node.OkAsync($"sending set --tenant {other} --pool shared");
         await node.OkAsync($"relay set {d} {FreePort.OnLoopback()}");
         await node.SubmitAsync($"ann@{d}", $"relayed@{d}");
-        await LifecycleNode.UntilAsync(async () => await QueuedAsync(d) is [{ Attempts: > 0 }]);
+        await Until.TrueAsync(async () => await QueuedAsync(d) is [{ Attempts: > 0 }]);
 
         await node.SubmitAsync($"ann@{other}", $"ann@{d}");
 

@@ -17,7 +17,7 @@ public abstract partial class LifecycleSuite
 
         await node.OkAsync($"tenant terminate {d} --undo");
 
-        await LifecycleNode.UntilAsync(
+        await Until.TrueAsync(
             async () => await node.SqlAsync("SELECT domain FROM domain_trouble WHERE domain = $1", $"far.{d}") is [_]);
     }
 
@@ -61,7 +61,7 @@ public abstract partial class LifecycleSuite
         await node.OkAsync($"alias add out@{d} x@far.{d}");
         await node.OkAsync($"tenant lock {d}");
         await node.ReceiveAsync($"out@{d}", from: "customer@nowhere.test");
-        await LifecycleNode.UntilAsync(
+        await Until.TrueAsync(
             async () => await QueuedAsync($"far.{d}") is [var row] && row.LastError == LockedMail.Reply.ToString());
         return d;
     }

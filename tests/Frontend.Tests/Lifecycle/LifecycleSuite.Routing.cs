@@ -47,7 +47,7 @@ public abstract partial class LifecycleSuite
         await node.WaitForMessagesAsync($"ann@{d}", 0);
         await node.WaitForMessagesAsync($"bob@{d}", 0);
         Has("goes to the MX, because the domain's MX leads to another", await node.OkAsync($"domain routing {d}"));
-        await LifecycleNode.UntilAsync(async () => (await TraceOfAsync(other))
+        await Until.TrueAsync(async () => (await TraceOfAsync(other))
             .Any(static one => one.Event == "sent" && TraceRouting.FollowsMx(one.Reason)));
         Assert.Empty(await TraceOfAsync(d));
     }
@@ -144,7 +144,7 @@ public abstract partial class LifecycleSuite
         await node.AddTenantAsync(d);
 
         await node.SubmitAsync($"ann@{other}", $"ann@{d}");
-        await LifecycleNode.UntilAsync(async () => await QueuedAsync(d) is [{ Attempts: > 0 }]);
+        await Until.TrueAsync(async () => await QueuedAsync(d) is [{ Attempts: > 0 }]);
         await node.WaitForMessagesAsync($"ann@{d}", 0);
         Has("waits in the queue", await node.OkAsync($"domain routing {d}"));
 
@@ -159,7 +159,7 @@ public abstract partial class LifecycleSuite
 
         async Task AssertKeptAsync(MxLocation stored, string text)
         {
-            await LifecycleNode.UntilAsync(
+            await Until.TrueAsync(
                 async () => (await node.Service<IDirectoryStore>().FindDomainAsync(d, Cancelled))!.LastMx == stored);
             node.Dns.SetFault(d, DnsFault.ServerFailure);
             Has(text, await node.OkAsync($"domain routing {d} auto"));
@@ -239,7 +239,7 @@ public abstract partial class LifecycleSuite
 
         clock.Skipped = TimeSpan.FromSeconds(31);
 
-        await LifecycleNode.UntilAsync(async () => await router.DecideAsync(domain, null) == RoutingReason.MxElsewhere);
+        await Until.TrueAsync(async () => await router.DecideAsync(domain, null) == RoutingReason.MxElsewhere);
     }
 
     [Fact]
@@ -253,7 +253,7 @@ public abstract partial class LifecycleSuite
         await node.AddTenantAsync(d);
         await node.OkAsync($"relay set {d} {FreePort.OnLoopback()}");
         await node.SubmitAsync($"ann@{d}", $"relayed@{d}");
-        await LifecycleNode.UntilAsync(async () => await QueuedAsync(d) is [{ Attempts: > 0 }]);
+        await Until.TrueAsync(async () => await QueuedAsync(d) is [{ Attempts: > 0 }]);
 
         await node.SubmitAsync($"ann@{other}", $"ann@{d}");
         await ArrivesAsync(far, $"ann@{d}");
@@ -278,7 +278,7 @@ public abstract partial class LifecycleSuite
 
         await node.SubmitAsync($"ann@{other}", $"{user}@{d}");
 
-        await LifecycleNode.UntilAsync(async () => await QueuedAsync(d) is [{ Attempts: > 0, Remote: not null }]);
+        await Until.TrueAsync(async () => await QueuedAsync(d) is [{ Attempts: > 0, Remote: not null }]);
         await node.WaitForMessagesAsync($"ann@{other}", 0);
     }
 
@@ -337,7 +337,7 @@ public abstract partial class LifecycleSuite
 
     private static async Task ArrivesAsync(Receiver server, params string[] recipients)
     {
-        await LifecycleNode.UntilAsync(() => Task.FromResult(Arrived().Count() >= recipients.Length));
+        await Until.TrueAsync(() => Arrived().Count() >= recipients.Length);
         Assert.Equal(recipients.Order(StringComparer.Ordinal), Arrived().Order(StringComparer.Ordinal));
 
         IEnumerable<string> Arrived() => server.Taken.SelectMany(static mail => mail.Recipients);

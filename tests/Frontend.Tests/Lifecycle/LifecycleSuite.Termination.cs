@@ -126,5 +126,5 @@ public abstract partial class LifecycleSuite
         Assert.Matches($"(?s)ann@{d}.*cannot be restored", await node.OkAsync($"tenant remove {d}"));
     }
 
-    private Task FinishJobAsync(string name) => LifecycleNode.UntilAsync(async () => !await RunJobAsync(name));
+    private Task FinishJobAsync(string name) => Until.TrueAsync(async () => !await RunJobAsync(name));
 }

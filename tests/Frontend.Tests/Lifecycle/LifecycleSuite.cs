@@ -39,7 +39,7 @@ public sealed class PostgresLifecycleTests(PostgresLifecycleNode node)
 
         await _node.OkAsync($"tenant lock {d}");
 
-        await LifecycleNode.UntilAsync(async () =>
+        await Until.TrueAsync(async () =>
             await Record.ExceptionAsync(() => imap.NoOpAsync(TestContext.Current.CancellationToken)) is not null);
         await Assert.ThrowsAsync<AuthenticationException>(() => _node.LogInAsync($"ann@{d}", node: other));
     }
@@ -57,7 +57,7 @@ public sealed class PostgresLifecycleTests(PostgresLifecycleNode node)
         await _node.OkAsync($"domain routing {d} auto");
         _node.Dns.SetFault(d, DnsFault.ServerFailure);
 
-        await LifecycleNode.UntilAsync(async () => !await directory.IsLocalAsync(d, default, cancelled));
+        await Until.TrueAsync(async () => !await directory.IsLocalAsync(d, default, cancelled));
     }
 }
 

@@ -29,7 +29,7 @@ public sealed class LocalHostTests(SqliteNode node)
 
         await node.OkAsync($"tenant unlock {d}");
 
-        await LifecycleNode.UntilAsync(async () => await node.DescribeAsync($"ann@{other}") is [_]);
+        await Until.TrueAsync(async () => await node.DescribeAsync($"ann@{other}") is [_]);
         Assert.Equal(0, node.Dns.Questions(other, DnsRecordType.Mx));
     }
 }

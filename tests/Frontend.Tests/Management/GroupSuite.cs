@@ -112,7 +112,7 @@ public abstract class GroupSuite(ManagedNode node)
         await node.OkAsync($"user add ann@{d} --password", ManagedNode.Password);
         Assert.Equal(Accepted, await SendAsync(null, $"team@{second}"));
 
-        await UntilAsync(async () => await CountAsync($"rob@{d}") == 3);
+        await Until.TrueAsync(async () => await CountAsync($"rob@{d}") == 3);
         Assert.Equal(0, await CountAsync($"ann@{d}"));
         await node.OkAsync($"group remove-member Team rob@{d} --tenant {d}");
         Has(await SendAsync(null, $"team@{second}"), "550 5.1.1");
@@ -153,7 +153,7 @@ public abstract class GroupSuite(ManagedNode node)
         await node.OkAsync($"group remove-member Team bob@{d} --tenant {d}");
 
         Assert.Equal(MembersOnly, await SendAsync($"bob@{d}", $"team@{d}"));
-        await UntilAsync(async () => (await node.OkAsync($"trace --to team@{d}"))
+        await Until.TrueAsync(async () => (await node.OkAsync($"trace --to team@{d}"))
             .Contains("only from its members", StringComparison.Ordinal));
     }
 
@@ -176,7 +176,7 @@ public abstract class GroupSuite(ManagedNode node)
         }
 
         Assert.Equal(Accepted, await SendAsync(null, $"both@{d}"));
-        await UntilAsync(async () => await CountAsync($"cy@{d}") == 1 && await CountAsync($"ann@{d}") >= 5);
+        await Until.TrueAsync(async () => await CountAsync($"cy@{d}") == 1 && await CountAsync($"ann@{d}") >= 5);
         Assert.Equal(5, await CountAsync($"ann@{d}"));
     }
 
@@ -191,11 +191,11 @@ public abstract class GroupSuite(ManagedNode node)
             ? ActivateAsync($"cy@{d}", $"redirect \"team@{d}\";") : node.OkAsync($"user forward cy@{d} team@{d}"));
 
         Assert.Equal(Accepted, await SendAsync(null, $"cy@{d}", from: $"bob@{d}"));
-        await UntilAsync(async () => await CountAsync($"cy@{d}") == 1);
+        await Until.TrueAsync(async () => await CountAsync($"cy@{d}") == 1);
         Assert.Equal(0, await CountAsync($"ann@{d}"));
         Assert.Equal(Accepted, await SendAsync($"bob@{d}", $"cy@{d}"));
 
-        await UntilAsync(async () => await CountAsync($"ann@{d}") == 1);
+        await Until.TrueAsync(async () => await CountAsync($"ann@{d}") == 1);
     }
 
     [Fact]
@@ -207,7 +207,7 @@ public abstract class GroupSuite(ManagedNode node)
         Assert.Equal(Accepted, await SendAsync(null, $"bob@{d}", from: $"team@{d}"));
         Assert.Equal(Accepted, await SendAsync($"cy@{d}", $"bob@{d}"));
 
-        await UntilAsync(async () => await CountAsync($"cy@{d}") == 1);
+        await Until.TrueAsync(async () => await CountAsync($"cy@{d}") == 1);
         Assert.Equal(0, await CountAsync($"ann@{d}"));
     }
 
@@ -225,22 +225,11 @@ public abstract class GroupSuite(ManagedNode node)
             Assert.Equal(Accepted, await SendAsync(user, $"dee@{d}, postmaster@{d}", from: $"team@{d}"));
         }
 
-        await UntilAsync(async () => await CountAsync($"ann@{d}") > 0 && await CountAsync($"cy@{d}") > 0);
+        await Until.TrueAsync(async () => await CountAsync($"ann@{d}") > 0 && await CountAsync($"cy@{d}") > 0);
         Assert.Equal(1, await CountAsync($"ann@{d}"));
     }
 
     private static void Has(string output, string part) => Assert.Contains(part, output, StringComparison.Ordinal);
-
-    private static async Task UntilAsync(Func<Task<bool>> isTrue)
-    {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Cancelled);
-        deadline.CancelAfter(TimeSpan.FromSeconds(60));
-        using var polls = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
-        while (!await isTrue())
-        {
-            await polls.WaitForNextTickAsync(deadline.Token);
-        }
-    }
 
     private async Task<string> AddTenantAsync()
     {

@@ -45,7 +45,7 @@ public abstract class TenantUsageSuite(FeedbackNode node)
             Assert.Equal(warnings, (await node.SqlAsync("SELECT data FROM webhook_event WHERE about = $1", d)).Length);
         }
 
-        await FeedbackNode.UntilAsync(async () => await node.SqlAsync("SELECT '' FROM spool") is []);
+        await Until.TrueAsync(async () => await node.SqlAsync("SELECT '' FROM spool") is []);
         var notices = await node.ReadAsync($"bob@{d}", "INBOX");
         Assert.Equal((3, $"Der Speicher von {d} ist zu 90 % belegt"), (notices.Count, notices[0].Subject));
         Assert.Empty(await node.ReadAsync($"ann@{d}", "INBOX"));
@@ -82,7 +82,7 @@ public abstract class TenantUsageSuite(FeedbackNode node)
 
         await RunAsync(node.Service<StorageWarnings>().CreateJob());
 
-        await FeedbackNode.UntilAsync(async () => await node.SqlAsync("SELECT '' FROM spool") is []);
+        await Until.TrueAsync(async () => await node.SqlAsync("SELECT '' FROM spool") is []);
         Assert.Equal(1, (await node.JsonAsync($"mailbox show postmaster@{d}")).GetProperty("messages").GetInt32());
     }
 

@@ -92,7 +92,7 @@ public sealed partial class PostgresNoticeTests(TwoWarmNodes nodes) : IClassFixt
         await nodes.Warm.CatchUpAsync(nodes.Engine);
         await SendAsync();
 
-        await CountedNode.UntilAsync(
+        await Until.TrueAsync(
             async () => await directory.TotalsAsync(sender.Id.Mailbox, Token) is { Messages: 1 });
 
         async Task SendAsync()

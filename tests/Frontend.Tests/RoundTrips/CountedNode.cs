@@ -74,8 +74,8 @@ public sealed partial class CountedNode : IAsyncLifetime
         };
         await Running.InitializeAsync();
         var owners = Service<IShardHomes>();
-        await UntilAsync(() => new(
-            Enumerable.Range(0, MailboxId.Shards).All(shard => owners.Find(new(0, shard)).Kind == HomeKind.Here)));
+        await Until.TrueAsync(() =>
+            Enumerable.Range(0, MailboxId.Shards).All(shard => owners.Find(new(0, shard)).Kind == HomeKind.Here));
         await Service<JobRunner>().DisposeAsync();
         await SendAsync("Subject: the first message starts some services\r\n", $"u0@{await AddDomainAsync()}");
     }
@@ -86,16 +86,6 @@ public sealed partial class CountedNode : IAsyncLifetime
         await (Remote?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _dns.DisposeAsync();
         _proxy?.Dispose();
-    }
-
-    public static async Task UntilAsync(Func<ValueTask<bool>> condition)
-    {
-        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        while (!await condition())
-        {
-            await timer.WaitForNextTickAsync(deadline.Token);
-        }
     }
 
     public T Service<T>()
@@ -177,7 +167,8 @@ public sealed partial class CountedNode : IAsyncLifetime
     {
         // The host's sending rules are read once after each change of limits, also by the timers of the queue.
         await Service<SendingPolicy>().GetAsync(default);
-        return [.. (await _proxy!.RecordAsync(work)).Where(trip => !IsBackground(trip.Opening))];
+        var trips = await RunningNode.RecordAsync(_proxy!, work, Running);
+        return [.. trips.Where(trip => !IsBackground(trip.Opening))];
     }
 
     private static async Task<string> AddUsersAsync(RunningNode node, string domain, int users)

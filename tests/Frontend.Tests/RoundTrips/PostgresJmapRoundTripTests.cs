@@ -61,7 +61,7 @@ public sealed class PostgresJmapRoundTripTests(CountedNode node) : IClassFixture
             await node.SendAsync(Reply(100 + (topic / 2)) + text, _client.Address);
         }
 
-        await CountedNode.UntilAsync(async () =>
+        await Until.TrueAsync(async () =>
             (await _imap.ImapAsync("STATUS INBOX (MESSAGES)")).Contains("MESSAGES 70", StringComparison.Ordinal));
         await node.AssertAtMostAsync(8, ShowAsync);
     }

@@ -90,7 +90,7 @@ public sealed class PostgresPlanScaleTests(CountedNode node) : IClassFixture<Cou
         await node.AdminAsync($"user plan u0@{domain} sender");
         await node.AssertAtMostAsync(6, () => RelayAsync(domain, "u0@far.test"));
 
-        await CountedNode.UntilAsync(async () => (await node.Service<UsageDayOperations>()
+        await Until.TrueAsync(async () => (await node.Service<UsageDayOperations>()
             .ListAsync(Caller.Host, new(domain, null, "2000-01-01", null), default, Token)).Value!.Items is
             [{ Sent: 1 }]);
     }
@@ -98,7 +98,7 @@ public sealed class PostgresPlanScaleTests(CountedNode node) : IClassFixture<Cou
     private async Task RelayAsync(string domain, string recipient)
     {
         await node.SubmitAsync($"u0@{domain}", recipient);
-        await CountedNode.UntilAsync(async () => await Engine.ReadAsync(
+        await Until.TrueAsync(async () => await Engine.ReadAsync(
             session => session.NumberAsync("SELECT count(next_attempt + 0) FROM spool"), Token) == 0);
     }
 

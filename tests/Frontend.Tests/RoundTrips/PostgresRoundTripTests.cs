@@ -123,10 +123,10 @@ public sealed class PostgresRoundTripTests(CountedNode node) : IClassFixture<Cou
         await node.AssertAtMostAsync(6, async () =>
         {
             await node.SubmitAsync($"u0@{domain}", "u0@far.test");
-            await CountedNode.UntilAsync(async () => await far.TotalsAsync(mailbox, Token) is { Messages: 1 });
+            await Until.TrueAsync(async () => await far.TotalsAsync(mailbox, Token) is { Messages: 1 });
 
             // This query does not count, because it looks like a scan of the queue.
-            await CountedNode.UntilAsync(async () =>
+            await Until.TrueAsync(async () =>
                 await NumberAsync("SELECT count(next_attempt + 0) FROM spool") == 0);
         });
     }
@@ -240,7 +240,7 @@ public sealed class PostgresRoundTripTests(CountedNode node) : IClassFixture<Cou
         using (var stalled = await node.GreetAsync("gateway"))
         {
             await stalled.AskAsync($"MAIL FROM:<>\r\nRCPT TO:<{user}>\r\nBDAT {text.Length + 2}\r\n{text}", "250");
-            await CountedNode.UntilAsync(() => new(buffers.Lent == 1));
+            await Until.TrueAsync(() => buffers.Lent == 1);
             byte[][] rest = [.. Enumerable.Range(0, 100).Select(_ => buffers.TryRent()).OfType<byte[]>()];
             await node.SendAsync(Header + text, user);
             using var pop3 = await node.Pop3Async(user);
@@ -249,7 +249,7 @@ public sealed class PostgresRoundTripTests(CountedNode node) : IClassFixture<Cou
             Array.ForEach(rest, buffers.Return);
         }
 
-        await CountedNode.UntilAsync(() => new(buffers.Lent == 0));
+        await Until.TrueAsync(() => buffers.Lent == 0);
     }
 
     [Fact]
@@ -288,7 +288,7 @@ public sealed class PostgresRoundTripTests(CountedNode node) : IClassFixture<Cou
             }
 
             var clock = node.Service<IdleClock>();
-            await CountedNode.UntilAsync(() => new(clock.Connections().All(open => open.Login?.User.Address != user)));
+            await Until.TrueAsync(() => clock.Connections().All(open => open.Login?.User.Address != user));
         }
 
         async Task<MailboxId> LookUpAsync()
@@ -296,7 +296,7 @@ public sealed class PostgresRoundTripTests(CountedNode node) : IClassFixture<Cou
             var directory = node.Service<AccountDirectory>();
             var writes = node.Service<MailboxRegion>().Dependencies.Outstanding;
             var id = (await directory.FindLoginAsync(user, Token))!.Id.Mailbox;
-            await CountedNode.UntilAsync(() => new(!writes.Any(id)));
+            await Until.TrueAsync(() => !writes.Any(id));
             node.Service<ProfileCache>().Clear();
             return (await directory.FindLoginAsync(user, NameUse.Login, Token))!.Id.Mailbox;
         }

@@ -82,7 +82,7 @@ public sealed class PostgresStatementTests(CountedNode node) : IClassFixture<Cou
             await node.SubmitAsync(user, "u0@far.test");
 
             // The last commit of the relay must not count in another test.
-            await CountedNode.UntilAsync(async () =>
+            await Until.TrueAsync(async () =>
                 (await far.Directory.TotalsAsync(mailbox, Token))?.Messages == count
                 && (await Store.Outbound.ListQueuesAsync(null, 1, Token)).IsEmpty);
             var text = new byte[8192];
@@ -102,7 +102,7 @@ public sealed class PostgresStatementTests(CountedNode node) : IClassFixture<Cou
 
         watch.Refresh();
 
-        await CountedNode.UntilAsync(() => new(watch.IsDue(19_000)));
+        await Until.TrueAsync(() => watch.IsDue(19_000));
     }
 
     /// <summary>Returns the user u0 of a new domain, who has one message.</summary>

@@ -76,7 +76,7 @@ public sealed class TeamMailboxTests(SqliteFeedbackNode node)
             $"From: kim@{far}\nContent-Type: text/calendar; method=REQUEST\n\n"
             + DavClient.Event("offer", $"{Lines}\nORGANIZER:mailto:kim@{far}\nATTENDEE:mailto:{info}")
                 .Replace("PRODID", "METHOD:REQUEST\r\nPRODID", StringComparison.Ordinal));
-        await FeedbackNode.UntilAsync(async () => (await ann.SyncAsync(calendar)).Members.Length > 0);
+        await Until.TrueAsync(async () => (await ann.SyncAsync(calendar)).Members.Length > 0);
         var (whole, masked) =
             (await ann.SyncAsync(calendar), await bob.SyncAsync(Assert.Single(await bob.SharesAsync())));
 
@@ -122,7 +122,7 @@ public sealed class TeamMailboxTests(SqliteFeedbackNode node)
                 $"kim@{far}", $"bob@{d}",
                 $"From: kim@{far}\nContent-Type: text/calendar; method=REQUEST\n\n"
                 + DavClient.Event(uid, lines).Replace("PRODID", "METHOD:REQUEST\r\nPRODID", StringComparison.Ordinal));
-            await FeedbackNode.UntilAsync(
+            await Until.TrueAsync(
                 async () => (await ExportAsync(Caller.Host)).Contains(summary[..5], StringComparison.Ordinal));
         }
 
@@ -146,7 +146,7 @@ public sealed class TeamMailboxTests(SqliteFeedbackNode node)
         await node.OkAsync($"quarantine set {d} --on");
         await node.SendAsync("a@forger.test", info, $"From: x@{far}\nSubject: Order\n\ntext");
         await node.OkAsync($"quarantine set {d} --digest on");
-        await FeedbackNode.UntilAsync(async () => await node.ReadAsync($"{info}*ann@{d}", "INBOX") is [_]);
+        await Until.TrueAsync(async () => await node.ReadAsync($"{info}*ann@{d}", "INBOX") is [_]);
 
         Assert.Contains(
             $"/user/quarantine?address=info%40{d}", (await node.ReadAsync($"{info}*ann@{d}", "INBOX"))[0].TextBody,

@@ -79,7 +79,7 @@ public abstract partial class ScimSuite(SignOnNode node) : IAsyncLifetime
         await SendAsync(
             400, $"PATCH Users/{id}", "{'Operations':[{'op':'replace','value':{'userName':null,'active':false}}]}");
 
-        await FeedbackNode.UntilAsync(
+        await Until.TrueAsync(
             async () => await Record.ExceptionAsync(() => session.NoOpAsync(Cancelled)) != null);
         var back = await SendAsync(
             200, $"PUT Users/{id}",

@@ -113,7 +113,7 @@ public abstract class TokenSuite(SignOnNode node) : IAsyncLifetime
         Assert.Equal("REFUSED", await node.TryAsync(Ann, new string('a', TokenExchange.TokenLengthMax + 1)));
         Assert.Equal("REFUSED", await node.TryAsync(Ann, wrong[0].Token));
         var trace = "";
-        await FeedbackNode.UntilAsync(async () => (trace = await node.OkAsync($"trace --address {Ann} --json"))
+        await Until.TrueAsync(async () => (trace = await node.OkAsync($"trace --address {Ann} --json"))
             .Contains("imap: the token is from another issuer", StringComparison.Ordinal));
         Assert.DoesNotContain("eyJ", trace, StringComparison.Ordinal);
         Assert.DoesNotContain(TestProvider.Secret, await node.OkAsync("audit --json"), StringComparison.Ordinal);
@@ -216,7 +216,7 @@ public abstract class TokenSuite(SignOnNode node) : IAsyncLifetime
         var waiting = Enumerable.Range(0, 100).Select(
             number => node.Service<TokenLogins>().CheckAsync(new(Ann, $"token{number}")).AsTask()).ToArray();
 
-        await FeedbackNode.UntilAsync(() => Task.FromResult(waiting.Count(login => login.IsCompleted) == 36));
+        await Until.TrueAsync(() => waiting.Count(login => login.IsCompleted) == 36);
         Assert.Equal("OK", await node.TryAsync(outsider, other.OpaqueTokenOf(outsider)));
         release.SetResult(false);
         Assert.Equal(36, (await Task.WhenAll(waiting)).Count(answer => answer is SaslAnswer.Unavailable));
@@ -250,7 +250,7 @@ public abstract class TokenSuite(SignOnNode node) : IAsyncLifetime
 
         await node.OkAsync(command.Replace("{0}", _domain, StringComparison.Ordinal));
 
-        await FeedbackNode.UntilAsync(
+        await Until.TrueAsync(
             async () => await Record.ExceptionAsync(() => client.NoOpAsync(Cancelled)) != null);
         Assert.False(client.IsConnected);
     }
@@ -263,7 +263,7 @@ public abstract class TokenSuite(SignOnNode node) : IAsyncLifetime
 
         await node.OkAsync($"sso set --tenant {_domain} --required on");
 
-        await FeedbackNode.UntilAsync(async () => await Record.ExceptionAsync(() => open.NoOpAsync(Cancelled)) != null);
+        await Until.TrueAsync(async () => await Record.ExceptionAsync(() => open.NoOpAsync(Cancelled)) != null);
         await Assert.ThrowsAsync<AuthenticationException>(() => node.LogInAsync(Ann));
         using var scram = await node.ConnectAsync(new ImapClient(), "imap");
         await Assert.ThrowsAsync<AuthenticationException>(

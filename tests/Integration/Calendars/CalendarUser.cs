@@ -72,7 +72,7 @@ internal sealed partial class CalendarUser(Node node, string address, string pas
             () => (data = Get(uid)).Split("\r\n")
                 .Any(line => texts.All(text => line.Contains(text, StringComparison.Ordinal))),
             $"{string.Join(' ', texts)} in the calendar of {address}",
-            state: () => $"{data}\n{node.Admin("trace")}\n{node.Log}");
+            state: () => $"{data}\n{node.Admin("trace")}\n{node.LogForFailure()}");
         return data;
     }
 

@@ -27,7 +27,8 @@ public sealed class DirectoryClusterTests
             "--ca-file", place.Write("ca.pem", authority.Pem));
 
         Until.True(
-            () => Syncs() > 0, "a node has synced", TimeSpan.FromMinutes(3), () => cluster[1].Log + cluster[2].Log);
+            () => Syncs() > 0, "a node has synced", TimeSpan.FromMinutes(3),
+            state: () => cluster[1].LogForFailure() + cluster[2].LogForFailure());
         Assert.All(
             (int[])[1, 2],
             node => Assert.Equal("OK", DirectoryNode.Login(cluster[node], "bob@staff.test", "bob-secret")));
@@ -35,6 +36,7 @@ public sealed class DirectoryClusterTests
         Assert.Contains(
             "no changes", cluster.Admin(2, "directory", "sync", "--tenant", "staff"), StringComparison.Ordinal);
 
-        int Syncs() => (cluster[1].Log + cluster[2].Log).AsSpan().Count("Synced the directory of tenant staff");
+        int Syncs() =>
+            (cluster[1].LogUpToNow() + cluster[2].LogUpToNow()).AsSpan().Count("Synced the directory of tenant staff");
     }
 }

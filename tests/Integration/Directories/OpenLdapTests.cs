@@ -63,7 +63,7 @@ public sealed partial class OpenLdapTests(DirectoryNode node) : IClassFixture<Di
         string shown = Run("first", 0, "show");
         Assert.Contains("Users\t2", shown, StringComparison.Ordinal);
         Assert.DoesNotContain(
-            Slapd.ReaderPassword, shown + node.Running.Log + node.Call(HttpMethod.Get, "audit"),
+            Slapd.ReaderPassword, shown + node.Running.LogUpToNow() + node.Call(HttpMethod.Get, "audit"),
             StringComparison.Ordinal);
 
         using Dialogue imap = Dialogue.Connect(node.Running.Endpoint("imaps"), tls: true);

@@ -33,20 +33,20 @@ public sealed partial class RebalancingTests : IDisposable
         Until.True(
             () =>
             {
-                bool hasStopped = cluster[1].Log.Contains("\"event\":1031,", StringComparison.Ordinal);
+                bool hasStopped = cluster[1].LogUpToNow().Contains("\"event\":1031,", StringComparison.Ordinal);
                 Reconnect(cluster);
                 return hasStopped;
             },
             "the node stops closing sessions");
-        Assert.Contains("\"event\":1030,", cluster[1].Log, StringComparison.Ordinal);
+        cluster[1].WaitForLog("\"event\":1030,");
         Assert.Equal(Moved, _second.Count);
         uploading.Ask("Subject: x\r\n\r\n", "b OK");
-        Assert.DoesNotContain("Rebalanced", cluster[2].Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("Rebalanced", cluster[2].LogUpToNow(), StringComparison.Ordinal);
 
         // Without pacing, the drain would end after the three seconds that an idle session gets.
         Connect(cluster[1], _first, 300 - _first.Count);
         Assert.Equal(0, cluster[1].Stop());
-        Match drained = Drained().Match(cluster[1].Log);
+        Match drained = Drained().Match(cluster[1].LogUpToNow());
         Assert.InRange(double.Parse(drained.Groups[1].Value, CultureInfo.InvariantCulture), 5.5, double.MaxValue);
     }
 

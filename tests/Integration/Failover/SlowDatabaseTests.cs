@@ -47,7 +47,8 @@ public sealed class SlowDatabaseTests(ITestOutputHelper output) : IDisposable
 
         // These events report a late lease, and a command that failed because of the store.
         Assert.All(
-            Enumerable.Range(1, Nodes), node => Assert.DoesNotMatch("\"event\":(300[346]|1006),", cluster[node].Log));
+            Enumerable.Range(1, Nodes),
+            node => Assert.DoesNotMatch("\"event\":(300[346]|1006),", cluster[node].LogUpToNow()));
     }
 
     public void Dispose()

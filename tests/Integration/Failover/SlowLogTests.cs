@@ -71,7 +71,7 @@ public sealed class SlowLogTests : IAsyncDisposable
         await delivery;
         Assert.Equal($"owner {NodeCluster.NameOf(2)} {Node.User(remote)} demo", Blame(cluster[1], "STORE"));
         Assert.Equal("paused   ", Blame(cluster[2], "DATA"));
-        Until.True(() => cluster[2].Log.Contains("\"event\":1042,", StringComparison.Ordinal), "the pause is logged");
+        cluster[2].WaitForLog("\"event\":1042,");
     }
 
     public async ValueTask DisposeAsync()
@@ -94,15 +94,11 @@ public sealed class SlowLogTests : IAsyncDisposable
     /// <summary>Returns the cause, the place, the user and the tenant of the last such slow command.</summary>
     private static string Blame(Node node, string command)
     {
-        JsonElement[] Find() =>
-        [
-            .. node.Log.Split('\n').Where(line => line.Contains("\"event\":1040,", StringComparison.Ordinal))
-                .Select(line => JsonElement.Parse(line))
-                .Where(entry => entry.GetProperty("command").GetString() == command),
-        ];
+        bool IsSlowCommand(string line) => line.Contains("\"event\":1040,", StringComparison.Ordinal)
+            && JsonElement.Parse(line).GetProperty("command").GetString() == command;
 
-        Until.True(() => Find().Length > 0, $"{command} is logged as slow");
-        JsonElement last = Find()[^1];
+        node.WaitForLog(IsSlowCommand, $"{command} is logged as slow");
+        JsonElement last = JsonElement.Parse(node.LogUpToNow().Split('\n').Last(IsSlowCommand));
         Assert.Equal("ok", last.GetProperty("result").GetString());
         return string.Join(' ', ((string[])["cause", "at", "user", "tenant"]).Select(name => last.GetProperty(name)));
     }

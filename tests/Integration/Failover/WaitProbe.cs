@@ -13,7 +13,7 @@ internal static class WaitProbe
     /// <summary>Returns the time until each user has been served through each node. Clients retry.</summary>
     public static Task<TimeSpan> MeasureAsync(IEnumerable<Node> nodes, IEnumerable<int> users) => MeasureAsync(
         nodes, users,
-        (node, user) => Until.True(() => IsServed(node, user), $"user {user} is served", state: () => node.Log));
+        (node, user) => Until.True(() => IsServed(node, user), $"user {user} is served", state: node.LogForFailure));
 
     /// <summary>Serves the users until the task ends, and returns the longest wait. None may fail.</summary>
     public static async Task<TimeSpan> MeasureUntilAsync(IEnumerable<Node> nodes, IEnumerable<int> users, Task end)

@@ -58,9 +58,9 @@ internal sealed partial class ModelNode : IAsyncDisposable
     /// <summary>A node runs eight exports at a time.</summary>
     public SemaphoreSlim Exports { get; } = new(4);
 
-    public string Log => _node.Log;
-
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
+
+    public string LogForFailure() => _node.LogForFailure();
 
     public async Task<HttpContent> CallAsync(HttpMethod method, string path, object? body = null)
     {

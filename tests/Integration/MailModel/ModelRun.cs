@@ -284,7 +284,8 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
             if (Stopwatch.GetElapsedTime(start) >= QueueTimeout)
             {
                 Assert.Fail(
-                    $"Seed {host.Seed}: the queue does not empty:\n{string.Join('\n', ours)}\n{host}\n{node.Log}");
+                    $"Seed {host.Seed}: the queue does not empty:\n{string.Join('\n', ours)}\n{host}\n"
+                    + node.LogForFailure());
             }
 
             polls.Period = TimeSpan.FromSeconds(Math.Min(polls.Period.TotalSeconds * 2, 1));

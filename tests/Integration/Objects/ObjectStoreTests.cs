@@ -48,7 +48,7 @@ public sealed class ObjectStoreTests : IDisposable
             0, AdminCommand.Try(node, "export", "mailbox", Node.User(1), _workplace.File("export")).ExitCode);
 
         _bucket.Server.Start();
-        Until.True(() => Bucket.Metric(node, "moved_total") == "2", "both bodies are moved", state: () => node.Log);
+        Until.True(() => Bucket.Metric(node, "moved_total") == "2", "both bodies are moved", state: node.LogForFailure);
         node.Mailbox(2).Single().AssertIs(Encoding.ASCII.GetBytes(during));
         Assert.All(
             node.Mailbox(1).Zip(mail), pair => Assert.EndsWith(pair.Second, pair.First.Text, StringComparison.Ordinal));
@@ -98,7 +98,7 @@ public sealed class ObjectStoreTests : IDisposable
             _bucket.Server.Start();
 
             // The backup does not know this object, so the restored copy finds it orphaned.
-            Until.True(() => Bucket.Metric(node, "moved_total") == "1", "the body is moved", state: () => node.Log);
+            Until.True(() => Bucket.Metric(node, "moved_total") == "1", "the body is moved", state: node.LogForFailure);
             node.Admin("user", "remove", Node.User(1));
             node.Admin("mailbox", "restore-backup", Node.User(1), "--file", backup);
             AssertHas(node, mail);
@@ -113,7 +113,7 @@ public sealed class ObjectStoreTests : IDisposable
         using (Node copy = Node.Start(trial))
         {
             AssertHas(copy, mail);
-            Assert.Contains("restored or moved copy", copy.Log, StringComparison.Ordinal);
+            copy.WaitForLog("restored or moved copy");
             string metrics = Tool.Run("curl", "-sS", $"{copy.Http}metrics");
             Assert.Contains("\nmailcluster_objects_unclaimed 1", metrics, StringComparison.Ordinal);
             Assert.Equal(1, AdminCommand.Try(copy, "store", "audit", "--delete-orphans").ExitCode);

@@ -91,7 +91,8 @@ public sealed class PackLedgerTests(ITestOutputHelper output)
             Until.True(() => ledger.Acknowledged >= enough, "more mail is acknowledged", state: () => senders.Refusals);
         }
 
-        string DescribePacking() => cluster[1].Admin("store", "status") + cluster[1].Admin("jobs") + cluster[1].Log;
+        string DescribePacking() =>
+            cluster[1].Admin("store", "status") + cluster[1].Admin("jobs") + cluster[1].LogForFailure();
 
         long Count(string rows) => (long)cluster.Execute($"SELECT count(*) FROM {rows}")!;
     }

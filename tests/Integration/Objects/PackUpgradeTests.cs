@@ -29,7 +29,7 @@ public sealed class PackUpgradeTests
             SELECT count(*) FROM message m LEFT JOIN body_tail t ON t.body = m.body
             WHERE coalesce(t.source, m.body) NOT IN (SELECT body FROM packed_body)
             """;
-        Until.True(() => host.Query(Unpacked) == "0", "all mail is packed", state: () => host.Node.Log);
+        Until.True(() => host.Query(Unpacked) == "0", "all mail is packed", state: host.Node.LogForFailure);
 
         Assert.NotEmpty(host.PackFiles);
         Assert.Equal(before, Read(host.Node));

@@ -114,7 +114,7 @@ public sealed class PackedMailTests : IDisposable
         Assert.EndsWith(finding.GetProperty("name").GetString()!, orphan, StringComparison.Ordinal);
 
         _host.Restart();
-        Until.True(() => !File.Exists(orphan), "the orphan is deleted", state: () => Node.Log);
+        Until.True(() => !File.Exists(orphan), "the orphan is deleted", state: Node.LogForFailure);
         Assert.True(File.Exists(pack));
         PackedMail.AssertHas(Node, 1, _mail);
     }

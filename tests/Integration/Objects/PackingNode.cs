@@ -74,7 +74,9 @@ internal sealed class PackingNode : IDisposable
     public long Count(string figure) => Status.GetProperty(figure).GetInt64();
 
     public void WaitUntilPacked(int bodies) =>
-        Until.True(() => Count("bodies") == bodies, $"{bodies} bodies are packed", state: () => $"{Status}{Node.Log}");
+        Until.True(
+            () => Count("bodies") == bodies, $"{bodies} bodies are packed",
+            state: () => $"{Status}{Node.LogForFailure()}");
 
     /// <summary>Returns the path of the only pack that is in use. Packs that it has replaced are retained.</summary>
     public string FindPackInUse()

@@ -33,7 +33,7 @@ public sealed class SlowListingTests
         ToolResult audit = AdminCommand.Try(node, "store", "audit", "--quick");
 
         Assert.True(audit.ExitCode == 0, audit.Output);
-        Assert.DoesNotContain("did not answer", node.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("did not answer", node.LogUpToNow(), StringComparison.Ordinal);
     }
 
     /// <summary>It ends with an exception when the listener is disposed.</summary>

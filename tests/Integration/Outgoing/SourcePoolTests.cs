@@ -135,9 +135,15 @@ public sealed class SourcePoolTests(OutgoingNode fixture) : IClassFixture<Outgoi
         Api.AwaitTrace($"ann@{waits}.{waits}.test", "is blocked");
         Api.Submit($"ann@{passes}.{waits}.test", $"second@blocks-{waits}.test");
         Assert.StartsWith("second@", far.Single().Recipients[0], StringComparison.Ordinal);
-        Assert.Equal(
-            waits == "plain",
-            Node.Log.Contains($"Delivery to blocks-{waits}.test is deferred", StringComparison.Ordinal));
+        string deferral = $"Delivery to blocks-{waits}.test is deferred";
+        if (waits == "plain")
+        {
+            Node.WaitForLog(deferral);
+        }
+        else
+        {
+            Assert.DoesNotContain(deferral, Node.LogUpToNow(), StringComparison.Ordinal);
+        }
 
         far.BlockedClient = null;
         Until.True(() => far.Taken.Length == 2, "the first message is sent when the block ends");

@@ -40,7 +40,7 @@ public sealed class PolicyLimitTests
         first.Admin("relay", "set", "example.test", first.Smtp.ToString());
         smtp.Ask("MAIL FROM:<someone@far.test>", "250");
         smtp.Ask("RCPT TO:<anybody@example.test>", "451 4.4.1");
-        Until.True(() => first.Log.Contains("is this server", StringComparison.Ordinal), "the log names the loop");
+        first.WaitForLog("is this server");
 
         Node Start(Workplace workplace, string name, int users)
         {
@@ -122,7 +122,7 @@ public sealed class PolicyLimitTests
             smtp.Ask($"RCPT TO:<{Node.User(1)}>", sender <= 10 ? "450" : "250");
         }
 
-        Until.True(() => node.Log.Contains("silent.test is ignored", StringComparison.Ordinal), "the list is paused");
+        node.WaitForLog("silent.test is ignored");
         Assert.Contains("10 of at most 10 entries", node.Admin("junk", "status"), StringComparison.Ordinal);
     }
 

@@ -315,7 +315,7 @@ public abstract class PolicySuite(PolicySite site)
             user.Ask("RCPT TO:<old@moving.test>", "250");
             user.Ask("DATA", "354");
             user.Ask($"From: {ann}\r\nSubject: own\r\n\r\nText\r\n.", "250");
-            Until.True(() => postfix.Messages().Count == 3, "Postfix has the mail", state: () => postfix.Log);
+            Until.True(() => postfix.Messages().Count == 3, "Postfix has the mail", state: postfix.LogForFailure);
             string split = postfix.Messages().Single(text => text.Contains("Subject: split", StringComparison.Ordinal));
             Starts("Return-Path: <x@moving.test>", split);
             Assert.DoesNotContain("DKIM-Signature", split, StringComparison.Ordinal);

@@ -137,7 +137,7 @@ public sealed class ProviderTests(SignOnSite site) : IClassFixture<SignOnSite>
             "Subject: oauthbearer", Tool.Run("curl", [.. curl, token, $"pop3s://{Node.Pop3s}/2"]),
             StringComparison.Ordinal);
         Assert.Equal(67, Tool.Try("curl", null, [.. curl, token[..^4] + "AAAA", imap]).ExitCode);
-        Assert.DoesNotContain(token.Split('.')[1], Node.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain(token.Split('.')[1], Node.LogUpToNow(), StringComparison.Ordinal);
     }
 
     /// <summary>Asks for a page of the console, and chooses single sign-on at its login.</summary>

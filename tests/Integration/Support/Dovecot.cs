@@ -156,7 +156,7 @@ internal sealed partial class Dovecot : IDisposable
 
     private bool CanConnect()
     {
-        Assert.False(_process.HasExited, $"Dovecot ended:\n{Log()}");
+        Assert.False(_process.HasExited, $"Dovecot ended:\n{LogForFailure()}");
         try
         {
             using TcpClient client = new();
@@ -169,7 +169,7 @@ internal sealed partial class Dovecot : IDisposable
         }
     }
 
-    private string Log() =>
+    private string LogForFailure() =>
         File.Exists(_workplace.File("dovecot.log")) ? File.ReadAllText(_workplace.File("dovecot.log")) : "";
 
     [LibraryImport("libc", EntryPoint = "kill", SetLastError = true)]

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Runtime.InteropServices;
-using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using MailCluster.Testing;
@@ -19,12 +18,13 @@ internal sealed partial class Node : IDisposable
     private const int SignalTerminate = 15;
     private const int SignalContinue = 18;
     private const int SignalStop = 19;
+    private const string LogMarker = " 6 commands, 0 messages, 36 bytes in, ";
     private static readonly TimeSpan LongestStop = TimeSpan.FromSeconds(60);
 
     private readonly NodeSettings _settings;
     private readonly NodeProcess _host;
     private readonly Process _process;
-    private readonly StringBuilder _log = new();
+    private readonly LogBuffer _log = new();
     private Dictionary<string, List<IPEndPoint>> _endpoints = [];
     private volatile bool _isDisposed;
 
@@ -45,22 +45,11 @@ internal sealed partial class Node : IDisposable
                 ? new[] { "--seed-users", settings.SeedUsers.ToString(CultureInfo.InvariantCulture) } : [],
             .. settings.MoreArguments,
         ];
-        _host = NodeProcess.Run(settings, mayShare, arguments, Append);
+        _host = NodeProcess.Run(settings, mayShare, arguments, _log);
         _process = _host.Process;
     }
 
     public string Configuration { get; }
-
-    public string Log
-    {
-        get
-        {
-            lock (_log)
-            {
-                return _log.ToString();
-            }
-        }
-    }
 
     public IPEndPoint Smtp => Endpoint("gateway");
 
@@ -89,7 +78,7 @@ internal sealed partial class Node : IDisposable
             settings.WhileStarting?.Invoke(node);
             Until.True(() => File.Exists(node.ReadyFile) || node._process.HasExited, "the node is ready",
                 settings.LongestStart);
-            Assert.True(File.Exists(node.ReadyFile), $"The node ended before it was ready:\n{node.Log}");
+            Assert.True(File.Exists(node.ReadyFile), $"The node ended before it was ready:\n{node.LogForFailure()}");
             node.ReadReadyFile();
             return node;
         }
@@ -105,10 +94,10 @@ internal sealed partial class Node : IDisposable
     {
         using Node node = new(settings, mayShare: false);
         settings.WhileStarting?.Invoke(node);
-        Assert.True(node._process.WaitForExit(settings.LongestStart), $"It went on running:\n{node.Log}");
+        Assert.True(node._process.WaitForExit(settings.LongestStart), $"It went on running:\n{node.LogForFailure()}");
         node._process.WaitForExit();
         Assert.False(File.Exists(node.ReadyFile), "It said that it was ready.");
-        return new ToolResult(node._process.ExitCode, node.Log);
+        return new ToolResult(node._process.ExitCode, node.LogUpToNow());
     }
 
     public static string User(int number) => $"user{number:D4}@example.test";
@@ -147,6 +136,31 @@ internal sealed partial class Node : IDisposable
         ToolResult result = AdminCommand.Try(this, words);
         Assert.True(result.ExitCode == 0, $"mailcluster {string.Join(' ', words)}: {result.ExitCode}\n{result.Output}");
         return result.Output;
+    }
+
+    /// <summary>Waits for a line of the log that contains the text, and returns the first one.</summary>
+    public string WaitForLog(string text) => WaitForLog(line => line.Contains(text, StringComparison.Ordinal), text);
+
+    /// <param name="what">Describes the line in the failure message.</param>
+    public string WaitForLog(Func<string, bool> isWanted, string what) =>
+        _log.WaitForLineAsync(isWanted, what).GetAwaiter().GetResult();
+
+    /// <summary>
+    /// Returns everything that the node has logged before this call. A running node is made to log a marker, by a
+    /// POP3 session without a login, and the log is read up to that line. That needs the log level Information.
+    /// </summary>
+    public string LogUpToNow() =>
+        _log.ReadToMarkerAsync(WriteLogMarker, line => line.Contains(LogMarker, StringComparison.Ordinal))
+            .GetAwaiter().GetResult();
+
+    /// <inheritdoc cref="LogBuffer.LogForFailure"/>
+    public string LogForFailure() => _log.LogForFailure();
+
+    /// <summary>Waits until the node's jobs, prefetches and delayed writes are done.</summary>
+    public void WaitUntilIdle()
+    {
+        Assert.True(_host.IsShared, $"Only a node with {nameof(NodeSettings.MayShareProcess)} has the barrier.");
+        Assert.True(_host.WaitUntilIdle(LongestStop), $"The node did not become idle:\n{LogForFailure()}");
     }
 
     public void HangUp() => Signal(SignalHangUp);
@@ -226,7 +240,7 @@ internal sealed partial class Node : IDisposable
 
     private int ExitCodeWithin(TimeSpan longest)
     {
-        Assert.True(_process.WaitForExit(longest), $"It did not end:\n{Log}");
+        Assert.True(_process.WaitForExit(longest), $"It did not end:\n{LogForFailure()}");
         _process.WaitForExit();
         return _process.ExitCode;
     }
@@ -237,7 +251,8 @@ internal sealed partial class Node : IDisposable
     /// </summary>
     private void KeepLog()
     {
-        foreach (string line in Log.Split('\n').Where(line => Warning().IsMatch(line)).TakeLast(10))
+        string log = LogForFailure();
+        foreach (string line in log.Split('\n').Where(line => Warning().IsMatch(line)).TakeLast(10))
         {
             TestContext.Current.TestOutputHelper?.WriteLine($"{ProcessId}: {line[..Math.Min(line.Length, 400)]}");
         }
@@ -245,7 +260,7 @@ internal sealed partial class Node : IDisposable
         if (Environment.GetEnvironmentVariable("MAILCLUSTER_TEST_LOGS") is { Length: > 0 } folder)
         {
             Directory.CreateDirectory(folder);
-            File.WriteAllText(Path.Combine(folder, $"node-{ProcessId}-{_host.Nodes}.log"), Log);
+            File.WriteAllText(Path.Combine(folder, $"node-{ProcessId}-{_host.Nodes}.log"), log);
         }
     }
 
@@ -277,11 +292,19 @@ internal sealed partial class Node : IDisposable
         return $"/proc/{ProcessId}/{name}";
     }
 
-    private void Append(string line)
+    /// <summary>A node logs the end of each session. No test's session has this many commands and bytes.</summary>
+    private void WriteLogMarker()
     {
-        lock (_log)
+        if (HasExited)
         {
-            _log.Append(line).Append('\n');
+            return;
+        }
+
+        using Dialogue pop3 = Dialogue.Connect(Pop3);
+        pop3.Send(string.Concat(Enumerable.Repeat("CAPA\r\n", 5)) + "QUIT\r\n");
+        while (pop3.TryReadLine() is not null)
+        {
+            // The replies do not matter. The node closes the connection after QUIT.
         }
     }
 

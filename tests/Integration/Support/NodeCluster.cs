@@ -168,7 +168,7 @@ internal sealed class NodeCluster : IDisposable
         state: () => string.Join('\n', (string[])
         [
             Admin(via, "cluster", "status"),
-            .. _nodes.OfType<Node>().Select(node => $"-- {node.Log[Math.Max(node.Log.Length - 4000, 0)..]}"),
+            .. _nodes.OfType<Node>().Select(node => $"-- {string.Concat(node.LogForFailure().TakeLast(4000))}"),
         ]));
 
     /// <summary>Returns the cluster status from one node, as "cluster status --json" prints it.</summary>

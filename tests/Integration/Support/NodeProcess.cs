@@ -10,6 +10,7 @@ namespace MailCluster.Integration.Support;
 internal sealed class NodeProcess : IDisposable
 {
     private const string Stopped = "-- stopped";
+    private const string BecameIdle = "-- idle";
 
     /// <summary>The most nodes per process, because stopped nodes leave memory behind.</summary>
     private const int NodesMax = 40;
@@ -19,7 +20,9 @@ internal sealed class NodeProcess : IDisposable
     /// <summary>The wrapper and the environment. Null if the process runs the program just once.</summary>
     private readonly string? _kind;
     private readonly List<Workplace> _served = [];
-    private volatile Action<string> _log = _ => { };
+    private volatile LogBuffer _log = new();
+    private volatile TaskCompletionSource _becameIdle = new();
+    private int _openOutputs = 2;
 
     /// <summary>Its result is false if the process has exited instead.</summary>
     private volatile TaskCompletionSource<bool> _stopped = new();
@@ -43,7 +46,7 @@ internal sealed class NodeProcess : IDisposable
 
     /// <param name="arguments">The arguments that follow "serve".</param>
     /// <param name="log">Receives each line that the node prints.</param>
-    public static NodeProcess Run(NodeSettings settings, bool mayShare, string[] arguments, Action<string> log)
+    public static NodeProcess Run(NodeSettings settings, bool mayShare, string[] arguments, LogBuffer log)
     {
         if (!mayShare)
         {
@@ -56,7 +59,8 @@ internal sealed class NodeProcess : IDisposable
         start.Environment["DOTNET_STARTUP_HOOKS"] = Path.Combine(AppContext.BaseDirectory, "MailCluster.NodeHost.dll");
         string kind = string.Join('\n', [
             .. settings.Wrapper, .. start.Environment.Select(pair => pair.ToString()).Order(StringComparer.Ordinal)]);
-        NodeProcess process = TakeIdle(kind, settings.Workplace) ?? new NodeProcess(start, kind).Start();
+        NodeProcess process =
+            TakeIdle(kind, settings.Workplace) ?? new NodeProcess(start, kind) { _log = log }.Start();
         process._served.Add(settings.Workplace);
         (process._log, process._stopped) = (log, new());
         process.Process.StandardInput.WriteLine(
@@ -97,6 +101,14 @@ internal sealed class NodeProcess : IDisposable
         }
 
         return true;
+    }
+
+    /// <summary>Runs the node's barrier for background work. Returns false if that does not end in time.</summary>
+    public bool WaitUntilIdle(TimeSpan longest)
+    {
+        _becameIdle = new();
+        Process.StandardInput.WriteLine("idle");
+        return _becameIdle.Task.Wait(longest);
     }
 
     public void Dispose()
@@ -147,14 +159,23 @@ internal sealed class NodeProcess : IDisposable
         switch (line)
         {
             case null:
+                if (Interlocked.Decrement(ref _openOutputs) == 0)
+                {
+                    _log.Complete();
+                }
+
                 _stopped.TrySetResult(false);
                 break;
+            case BecameIdle:
+                _becameIdle.TrySetResult();
+                break;
             case Stopped:
-                _log = _ => { };
+                _log.Complete();
+                _log = new();
                 _stopped.TrySetResult(true);
                 break;
             default:
-                _log(line);
+                _log.Add(line);
                 break;
         }
     }

@@ -78,10 +78,8 @@ internal sealed class PostfixHost : IDisposable
             RedirectStandardOutput = true,
         })!;
         Until.True(() => Listening.At(at) || _master.HasExited, "Postfix listens");
-        Xunit.Assert.False(_master.HasExited, $"Postfix has ended:\n{Log}");
+        Xunit.Assert.False(_master.HasExited, $"Postfix has ended:\n{ReadLog()}");
     }
-
-    public string Log => File.Exists(_log) ? File.ReadAllText(_log) : "";
 
     public bool IsQueueEmpty => ((string[])["incoming", "active", "deferred"]).All(
         name => Directory.GetFiles(_workplace.File($"queue/{name}"), "*", SearchOption.AllDirectories).Length == 0);
@@ -89,11 +87,11 @@ internal sealed class PostfixHost : IDisposable
     /// <summary>The command only sends a signal, so this waits until the master process has received it.</summary>
     public void Reload()
     {
-        int start = Log.Length;
+        int start = ReadLog().Length;
         Tool.Run("postfix", "-c", _configuration, "reload");
         Until.True(
-            () => Log[start..].Contains("reload -- version", StringComparison.Ordinal), "Postfix has reloaded",
-            state: () => Log);
+            () => ReadLog()[start..].Contains("reload -- version", StringComparison.Ordinal), "Postfix has reloaded",
+            state: ReadLog);
     }
 
     /// <summary>Returns the messages with LF line endings, including the fields that Postfix prepends.</summary>
@@ -103,6 +101,8 @@ internal sealed class PostfixHost : IDisposable
         return Directory.Exists(folder)
             ? [.. Directory.GetFiles(folder).Select(file => File.ReadAllText(file, Encoding.Latin1))] : [];
     }
+
+    public string LogForFailure() => ReadLog();
 
     public void Dispose()
     {
@@ -120,4 +120,6 @@ internal sealed class PostfixHost : IDisposable
         Tool.Run("chown", "postfix", folder);
         return folder;
     }
+
+    private string ReadLog() => File.Exists(_log) ? File.ReadAllText(_log) : "";
 }

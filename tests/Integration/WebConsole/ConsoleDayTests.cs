@@ -17,7 +17,7 @@ public sealed class ConsoleDayTests
 
         await day.WorkAsync();
 
-        Assert.DoesNotContain("The console page", site.Node.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("The console page", site.Node.LogUpToNow(), StringComparison.Ordinal);
     }
 
     [Fact]

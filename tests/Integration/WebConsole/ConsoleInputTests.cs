@@ -102,7 +102,7 @@ public sealed partial class ConsoleInputTests(ConsoleSite site) : IClassFixture<
 
         Assert.Equal(status, answer.Status);
         Assert.Contains("<h1>", answer.Html, StringComparison.Ordinal);
-        Assert.DoesNotContain("The console page", site.Node.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("The console page", site.Node.LogUpToNow(), StringComparison.Ordinal);
     }
 
     [Theory]
