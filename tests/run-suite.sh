@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Runs one test suite that is already built. Called by ./test.sh, which lists the suites.
 # Writes "PASSED FAILED SKIPPED" to TestResults/SUITE.counts, the seconds of each class to TestResults/SUITE.seconds,
-# and the name and message of each failed test to TestResults/SUITE.failures. The output of the runner goes to
-# TestResults/SUITE.log, and only its progress and its failures are shown.
+# the name and message of each failed test to TestResults/SUITE.failures, and the name and reason of each skipped test
+# to TestResults/SUITE.skips. The output of the runner goes to TestResults/SUITE.log, and only its progress, its failures
+# and its first skips are shown.
 # SUITE can also be "alone" or "parallel" for that part of the integration groups in
 # JOINED_GROUPS, which are separated by "+".
 #
@@ -23,6 +24,7 @@ passed=0 failed=0 skipped=0
 export PATH=$PATH:/usr/sbin:/sbin # Debian gives them only to root, and they have tools such as smtp-source
 : >"$results.seconds"
 : >"$results.failures"
+: >"$results.skips"
 
 # Test processes spend much of their short lives in the JIT compiler. These settings save a fifth of their CPU time.
 # The numbers are hexadecimal.
@@ -75,6 +77,12 @@ failures() {
   done
 }
 
+# skips FILE: prints the name and the reason of each skipped test in a result file, separated by a tab.
+skips() {
+  tr '\n\t' '  ' <"$1" | sed 's/<test /\n&/g' | grep '^<test [^>]*result="Skip"' |
+    sed 's/^[^>]* name="\([^"]*\)"[^>]*>/\1\t/; s/\t.*<reason>\(<!\[CDATA\[\)\{0,1\}/\t/; s/\(]]>\)\{0,1\}<\/reason>.*//'
+}
+
 # run_xunit PROJECT [ARGUMENT]...
 run_xunit() {
   local program=tests/$1/bin/Release/net10.0/MailCluster.$1 xml=$results.xml code=0
@@ -99,6 +107,8 @@ run_xunit() {
   fi
   seconds_by_class "$xml" >>"$results.seconds"
   failures "$xml" >>"$results.failures"
+  skips "$xml" >>"$results.skips"
+  [ "$(wc -l <"$results.skips")" -eq "$skipped" ] || { echo "Cannot list the skipped tests."; failed=$((failed + 1)); }
 }
 
 # Akka's TestKit needs xunit 2, whose test projects are not programs. A test that hangs ends this suite.
@@ -110,9 +120,11 @@ run_xunit2() {
     --blame-hang-timeout "${MAILCLUSTER_TEST_LIMIT:-300}s" --blame-hang-dump-type none --results-directory "$results" \
     "${arguments[@]}" 2>&1 | tee "$results.txt" || code=$?
   grep -A 3 'running when the crash occurred' "$results.txt" >>"$results.failures"
-  passed=$(sum "$trx" Counters passed) failed=$(sum "$trx" Counters failed) skipped=$(sum "$trx" Counters notExecuted)
+  passed=$(sum "$trx" Counters passed) failed=$(sum "$trx" Counters failed)
   [ $code -eq 0 ] || [ "$failed" -gt 0 ] || failed=1
   sed -n 's/.*<UnitTestResult .*testName="\([^"]*\)".*outcome="Failed".*/\1/p' "$trx" >>"$results.failures"
+  sed -n 's/.*<UnitTestResult .*testName="\([^"]*\)".*outcome="NotExecuted".*/\1\tsee its attribute/p' "$trx" \
+    >>"$results.skips"
 }
 
 # Each fuzz target counts as one test.
@@ -129,7 +141,7 @@ run_fuzz() {
 
 run_lint() {
   if ! type flake8 mypy shellcheck >/dev/null; then
-    skipped=1
+    printf 'Lint\tflake8, mypy or shellcheck is not installed\n' >>"$results.skips"
   elif tests/lint.sh; then
     passed=1
   else
@@ -140,18 +152,16 @@ run_lint() {
 run_containers() {
   local log=$results.txt code=0
   { tests/Integration/build-old.sh && tests/Containers/run.sh "$filter"; } 2>&1 | tee "$log" || code=$?
-  passed=$(grep -c '^PASSED ' "$log") failed=$(grep -c '^FAILED ' "$log") skipped=$(grep -c '^SKIPPED ' "$log")
+  passed=$(grep -c '^PASSED ' "$log") failed=$(grep -c '^FAILED ' "$log")
   [ $code -eq 0 ] || failed=$((failed + 1))
   grep '^FAILED ' "$log" >>"$results.failures"
+  awk '/cannot run here/ { reason = $0 } /^SKIPPED / { print $2 "\t" reason }' "$log" >>"$results.skips"
 }
 
 run_groups() {
   local group arguments=()
   for group in ${groups//+/ }; do arguments+=(-trait "Group=$group"); done
   [[ $groups == *crashes* ]] || arguments+=(-trait- Group=crashes) # quick classes may have slow crash tests
-  # A checkout without history cannot build the previous release; build-old.sh has reported that.
-  compgen -G 'artifacts/[0-9]*/mailcluster' >/dev/null ||
-    arguments+=(-class- '*.RollingUpgradeTests' -class- '*.ObjectMigrationTests')
   # The longest tests of the slow groups take over three minutes on two fast cores.
   [ "$groups" = quick ] || export MAILCLUSTER_TEST_LIMIT=${MAILCLUSTER_TEST_LIMIT:-900}
   run_xunit Integration "${arguments[@]}"
@@ -175,20 +185,11 @@ case $suite in
   *) run_groups ;;
 esac >>"$results.log" 2>&1
 
-# A skipped test is a failure if its programs could have been installed. Root can install Debian's packages, and
-# micromamba the Kubernetes tools and Garage.
-excused=0
-if [ "$suite" = kubernetes ]; then
-  command -v micromamba >/dev/null || excused=$skipped
-elif [ "$suite" = containers ]; then
-  grep 'cannot run here' "$results.log"
-  excused=$skipped
-elif [ "$(id -u)" != 0 ]; then
-  excused=$skipped
-elif [ "$skipped" -gt 0 ] && ! command -v micromamba >/dev/null; then
-  excused=$(grep -sioP '<reason>((?!</reason>).)*garage' "$results.xml" | wc -l)
-fi
-failed=$((failed + skipped - excused)) skipped=$excused
+verdicts=$(tests/judge-skips.sh "$suite" <"$results.skips") || failed=$((failed + 1))
+grep '^FAILED ' <<<"$verdicts" | tee -a "$results.log" >>"$results.failures"
+grep '^skipped ' <<<"$verdicts" | cut -c 1-300 | head -n 10
+failed=$((failed + $(grep -c '^FAILED ' <<<"$verdicts")))
+skipped=$(grep -c '^skipped ' <<<"$verdicts")
 echo "$passed $failed $skipped" >"$results.counts"
 if [ "$failed" -gt 0 ]; then
   grep -vE "^   $suite: [0-9]+ %|^  (Discovering|Discovered|Starting|Finished):" "$results.log"

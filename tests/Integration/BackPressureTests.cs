@@ -7,7 +7,7 @@ namespace MailCluster.Integration;
 /// <summary>Tests back pressure (OXSMTP-EV-12) with a real full disk and a real memory limit.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "quick")]
-public sealed class BackPressureTests(ITestOutputHelper output)
+public sealed class BackPressureTests
 {
     private const string Refusal = "452 4.3.1";
     private const long Mebibyte = 1024 * 1024;
@@ -56,15 +56,10 @@ public sealed class BackPressureTests(ITestOutputHelper output)
     public void A_node_in_a_small_container_refuses_while_its_memory_is_above_the_share_of_the_limit()
     {
         using MemoryGroup? group = MemoryGroup.TryMake(2048 * Mebibyte, out string problem);
-        if (group is null)
-        {
-            // Do not skip: a skipped test fails the run as root, even where root cannot create cgroups.
-            output.WriteLine($"no control group can be made here, the tests of MemoryFiles stand for it: {problem}");
-            return;
-        }
+        Assert.SkipWhen(group is null, $"no control group can be created here: {problem}");
 
         using Workplace workplace = new();
-        using Node node = Node.Start(new NodeSettings(workplace) { SeedUsers = 1, Wrapper = group.Wrapper });
+        using Node node = Node.Start(new NodeSettings(workplace) { SeedUsers = 1, Wrapper = group!.Wrapper });
         using Dialogue open = Dialogue.Smtp(node.Smtp);
         open.Ask("MAIL FROM:<sender@elsewhere.test>", "250");
         open.Ask("RSET", "250");

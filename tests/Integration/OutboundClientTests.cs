@@ -242,6 +242,14 @@ public sealed class OutboundClientTests(OutboundClientHosts fixture) : IClassFix
         Assert.EndsWith(Letter, AssertSame(6, "Message-ID: <a@b.test>"), StringComparison.Ordinal);
     }
 
+    /// <summary>Only root can start Postfix. Without it, the other tests check the two other servers.</summary>
+    [Fact]
+    public void Postfix_is_among_the_servers_that_receive_the_mail_of_these_tests()
+    {
+        Tool.RequireRoot();
+        Assert.Contains("friend@postfix.test", fixture.Friends);
+    }
+
     private string[] Recipients(int user) => [.. fixture.Friends, Node.User(user)];
 
     /// <summary>Checks that the remote servers have the sender's own copy, without its delivery fields.</summary>

@@ -31,7 +31,7 @@ public sealed class ImapTranscriptTests
         if (Environment.GetEnvironmentVariable("MAILCLUSTER_REWRITE_TRANSCRIPTS") == "1")
         {
             File.WriteAllText(path, played);
-            return;
+            expected = played;
         }
 
         Assert.Contains("\nS: ", expected, StringComparison.Ordinal);

@@ -13,8 +13,14 @@ public sealed class SmtpTranscriptTests
     private static readonly string Folder = Path.GetFullPath(
         Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", "..", "Transcripts", "smtp"));
 
-    public static TheoryData<string> Names =>
-        [.. Directory.GetFiles(Folder, "*.txt").Select(x => Path.GetFileNameWithoutExtension(x)).Order()];
+    public static TheoryData<string> Names => NamesOf(_ => true);
+
+    /// <summary>When bytes arrive one by one, nothing is pipelined after STARTTLS to be dropped.</summary>
+    public static TheoryData<string> NamesForSingleBytes =>
+        NamesOf(text => !text.Contains("\nR: STARTTLS", StringComparison.Ordinal));
+
+    public static TheoryData<string> NamesForPipelining => NamesOf(
+        text => !text.Contains("\nE: StartTls", StringComparison.Ordinal) && TranscriptRunner.CanBePipelined(text));
 
     [Theory]
     [MemberData(nameof(Names))]
@@ -42,28 +48,19 @@ public sealed class SmtpTranscriptTests
     }
 
     [Theory]
-    [MemberData(nameof(Names))]
+    [MemberData(nameof(NamesForSingleBytes))]
     public void Transcript_replays_when_bytes_arrive_one_by_one(string name)
     {
         var expected = File.ReadAllText(Path.Combine(Folder, name + ".txt"));
-        if (expected.Contains("\nR: STARTTLS", StringComparison.Ordinal))
-        {
-            // Skip this transcript: when bytes arrive one by one, nothing is pipelined after STARTTLS to be dropped.
-            return;
-        }
 
         Assert.Equal(expected, TranscriptRunner.Play(expected, new SmtpTranscriptPeer(), TranscriptPlay.Dribble));
     }
 
     [Theory]
-    [MemberData(nameof(Names))]
+    [MemberData(nameof(NamesForPipelining))]
     public void Transcript_gives_the_same_replies_in_the_same_order_when_pipelined(string name)
     {
         var expected = File.ReadAllText(Path.Combine(Folder, name + ".txt"));
-        if (expected.Contains("\nE: StartTls", StringComparison.Ordinal) || !TranscriptRunner.CanBePipelined(expected))
-        {
-            return;
-        }
 
         var actual = TranscriptRunner.Play(expected, new SmtpTranscriptPeer(), TranscriptPlay.Pipelined);
         Assert.Equal(TranscriptRunner.Outputs(expected), actual);
@@ -79,4 +76,10 @@ public sealed class SmtpTranscriptTests
     }
 
     private static string ThisFile([CallerFilePath] string path = "") => path;
+
+    private static TheoryData<string> NamesOf(Func<string, bool> isWanted) =>
+    [
+        .. Directory.GetFiles(Folder, "*.txt").Where(path => isWanted(File.ReadAllText(path)))
+            .Select(path => Path.GetFileNameWithoutExtension(path)).Order(),
+    ];
 }
