@@ -18,6 +18,7 @@
 #   --seeds N           run only the cluster simulation, with N seeds (starting at S, or at 1)
 #   --seed S            repeat one run of the simulation; --trace prints every event
 #   --new-seeds [N]     draw new seeds for all random tests and print their number; with N, repeat such a run
+#   --repeat N          run the selected tests N times beside a CPU load, and keep the output of the failed rounds
 #   --no-build          use what is already built; the analyzers do not run then
 #   --coverage          list the lines that the selected tests never reach, in TestResults/uncovered.txt
 #   --write-docs        rewrite the generated documents instead of comparing them
@@ -26,6 +27,7 @@
 # As root, missing programs are installed, and a skipped test counts as failed. The quick tier needs no server except
 # PostgreSQL, and no package is ever removed. The logs of the suites are in TestResults.
 # For other users, the install command is printed, and the tests that need a missing program are skipped.
+# In CI, every skipped test counts as failed, unless tests/excused-skips.txt names it.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")" || exit
 # shellcheck source=build-settings.sh
@@ -46,7 +48,7 @@ usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; }
 refuse() { echo "$1" >&2; exit 2; }
 contains() { [[ " ${*:2} " == *" $1 "* ]]; }
 
-suites=() named_drills=() build=1 seeds=() coverage=
+suites=() named_drills=() build=1 seeds=() coverage='' rounds='' arguments=("$@")
 while [ $# -gt 0 ]; do
   case $1 in
     --full) suites+=("${projects[@]}" Analyzers quick "${slow_groups[@]}") ;;
@@ -75,6 +77,9 @@ while [ $# -gt 0 ]; do
     --new-seeds)
       export MAILCLUSTER_SEED_OFFSET=$((10000 + RANDOM * 30))
       if [[ ${2:-} =~ ^[1-9][0-9]{0,5}$ ]]; then MAILCLUSTER_SEED_OFFSET=$2; shift; fi ;;
+    --repeat)
+      [[ ${2:-} =~ ^[1-9][0-9]{0,3}$ ]] || refuse "--repeat needs a number from 1 to 9999, not '${2:-}'"
+      rounds=$2; shift ;;
     --trace) seeds+=("$1") ;;
     --no-build) build= ;;
     --coverage) coverage=1 ;;
@@ -96,6 +101,9 @@ elif [ "${suites[*]}" = tls ]; then
   MAILCLUSTER_TIER=drill # this group has nothing else
 fi
 [ -n "$build" ] || [ "${suites[*]}" != Analyzers ] || refuse "The analyzers run in the build. Leave out --no-build."
+if [ -n "$rounds" ] && [[ -n $coverage || ${#seeds[@]} -gt 0 || ${suites[*]} == Analyzers ]]; then
+  refuse "--repeat cannot be combined with --coverage, --seed, --seeds or --only Analyzers."
+fi
 if contains fuzz "${suites[@]}"; then suites=("${suites[@]/#Shared.Fuzz/fuzz}"); fi # the same targets
 if contains objects "${suites[@]}"; then suites+=(object-store); fi # the part of this group in Actors.Tests
 
@@ -138,6 +146,19 @@ show_seeds() {
   [ -z "${MAILCLUSTER_SEED_OFFSET:-}" ] || echo "== repeat these seeds with --new-seeds $MAILCLUSTER_SEED_OFFSET"
 }
 
+# repeat_tests: builds once, and runs this script with its other arguments in each round.
+repeat_tests() {
+  local others=()
+  set -- "${arguments[@]}"
+  while [ $# -gt 0 ]; do
+    if [ "$1" = --repeat ]; then shift; else others+=("$1"); fi
+    shift
+  done
+  [ -z "$build" ] || build_tests || { echo "The build failed."; exit 1; }
+  exec tests/repeat.sh "$rounds" ./test.sh "${others[@]}" --no-build
+}
+
+[ -z "$rounds" ] || repeat_tests
 show_seeds
 mkdir -p TestResults
 passed=0 failed=0 skipped=0
