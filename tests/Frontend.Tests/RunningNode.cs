@@ -18,6 +18,7 @@ public sealed class RunningNode : IAsyncLifetime
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("mailcluster-test-");
     private readonly LogBuffer _log = new();
     private Node? _node;
+    private SharedState? _hostState;
 
     internal Node Node => _node!;
 
@@ -35,6 +36,9 @@ public sealed class RunningNode : IAsyncLifetime
 
     /// <summary>Additional settings, by their keys under "MailCluster".</summary>
     public Dictionary<string, string> Settings { get; } = [];
+
+    /// <summary>Lets the tests of a fixture leave the host changed. Only for tests of such changes.</summary>
+    public bool MayChangeHost { get; init; }
 
     public Uri Url => new($"http://{Node.Listeners.First(listener => listener.Binding == "http").Endpoint}");
 
@@ -88,6 +92,7 @@ public sealed class RunningNode : IAsyncLifetime
             settings.TryAdd($"MailCluster:Smtp:Bindings:{listener}:AuthTarpitInterval", "00:00:00");
         }
 
+        SetLongLimits(settings);
         var configuration = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
         var options = ConfigurationLoader.Load(configuration, null, DataDirectory).Options;
         if (options.Store.Kind == StoreKind.Sqlite)
@@ -98,10 +103,17 @@ public sealed class RunningNode : IAsyncLifetime
         ReadyRsaKeys.UseForDkim();
         _node = await Composition.OpenAsync(options, new FailureLog(_log), Time);
         await _node.StartAsync(CancellationToken.None);
+
+        // A node that starts outside of a test belongs to a fixture.
+        if (TestContext.Current.Test is null && !MayChangeHost)
+        {
+            _hostState = HostState.Watch(Node.Services);
+        }
     }
 
     public async ValueTask DisposeAsync()
     {
+        _hostState?.Dispose();
         await Node.DisposeAsync();
         _log.Complete();
         _directory.Delete(recursive: true);
@@ -135,5 +147,24 @@ public sealed class RunningNode : IAsyncLifetime
         client.DefaultRequestHeaders.Authorization =
             new AuthenticationHeaderValue("Bearer", token ?? File.ReadAllText(TokenFile).Trim());
         return client;
+    }
+
+    private static void SetLongLimits(Dictionary<string, string?> settings)
+    {
+        foreach (var (section, timeout) in LongLimits.Timeouts)
+        {
+            if (Has(section))
+            {
+                settings.TryAdd($"MailCluster:{section}:Timeout", timeout);
+            }
+        }
+
+        if (Has("Cluster"))
+        {
+            settings.TryAdd("MailCluster:Cluster:LeaseDuration", "00:01:00");
+        }
+
+        bool Has(string section) =>
+            settings.Keys.Any(key => key.StartsWith($"MailCluster:{section}:", StringComparison.Ordinal));
     }
 }

@@ -54,13 +54,21 @@ internal sealed class LimitedClassRunner(ProgressLines progress) : XunitTestClas
         /// <summary>This includes the constructor and the disposal of the test's class.</summary>
         protected override async ValueTask<TimeSpan> RunTest(XunitTestRunnerContext ctxt)
         {
-            var took = await TimeLimit.RunAsync("The test", () => base.RunTest(ctxt), ctxt.Aggregator, TimeLimit.Value);
+            var took = await TimeLimit.RunAsync("The test", () => RunWatched(ctxt), ctxt.Aggregator, TimeLimit.Value);
             var log = FailureLog.TakeAll();
             if (ctxt.Aggregator.HasExceptions)
             {
                 TestContext.Current.TestOutputHelper?.Write(log);
             }
 
+            return took;
+        }
+
+        private async ValueTask<TimeSpan> RunWatched(XunitTestRunnerContext ctxt)
+        {
+            await ctxt.Aggregator.RunAsync(SharedState.BeginTestAsync);
+            var took = await base.RunTest(ctxt);
+            await ctxt.Aggregator.RunAsync(SharedState.EndTestAsync);
             return took;
         }
     }

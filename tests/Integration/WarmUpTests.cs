@@ -39,7 +39,6 @@ public sealed class WarmUpTests
         bool mayHaveGivenUp = Stopwatch.GetElapsedTime(beforeRegistration) >= TimeSpan.FromSeconds(10);
         Assert.True(hasShare || mayHaveGivenUp, "The node was ready before it had its share of the shards.");
         cluster[2].WaitForLog(WarmedUp);
-        Assert.DoesNotContain("warm-up.test", cluster[2].LogUpToNow(), StringComparison.Ordinal);
         string metrics = Get(port, "metrics");
         Assert.Matches(@"\nmailcluster_smtp_messages_total(\{.*\})? 0\n", metrics);
         Assert.DoesNotMatch(ClientActivity, metrics);
@@ -49,6 +48,9 @@ public sealed class WarmUpTests
         cluster[2].Deliver(1, "Subject: a\r\n\r\nText\r\n");
         Assert.Single(cluster[2].Mailbox(1));
         Assert.Matches(ClientActivity, Get(port, "metrics"));
+
+        // This comes after the metrics, because they count the session of the marker.
+        Assert.DoesNotContain("warm-up.test", cluster[2].LogUpToNow(), StringComparison.Ordinal);
 
         cluster.Kill(2);
         settings.WhileStarting = null;

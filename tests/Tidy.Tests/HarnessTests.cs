@@ -60,6 +60,41 @@ public sealed class HarnessTests
     }
 
     [Fact]
+    public async Task Only_the_test_that_leaves_the_state_of_its_fixture_changed_fails()
+    {
+        using Script script = new();
+        string program = Path.ChangeExtension(typeof(HarnessTests).Assembly.Location, null);
+        await script.RunAsync($"'{program}' -explicit only -class '*+Sharing' -xml results.xml");
+        XElement[] tests = [.. XDocument.Load(script.PathOf("results.xml")).Descendants("test")];
+
+        Assert.Equal(3, tests.Length);
+        XElement failed = Assert.Single(tests, test => test.Attribute("result")!.Value != "Pass");
+        Assert.Contains("added: kept", failed.Value, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_read_of_a_log_waits_for_its_line_or_marker_and_ends_with_the_log()
+    {
+        LogBuffer log = new();
+        log.Add("marker");
+        Task<string> line = log.WaitForLineAsync(text => text == "late", "late");
+        Task<string> missing = log.WaitForLineAsync(text => text == "never", "never");
+        Task<string> upToMarker = log.ReadToMarkerAsync(() => log.Add("early"), text => text == "marker");
+        Assert.False(line.IsCompleted || upToMarker.IsCompleted);
+
+        log.Add("late");
+        log.Add("marker");
+        log.Add("last");
+        log.Complete();
+
+        Assert.Equal("late", await line);
+        Assert.Equal("marker\nearly\nlate\n", await upToMarker);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => missing);
+        string whole = await log.ReadToMarkerAsync(() => Assert.Fail("The writer has ended."), _ => true);
+        Assert.EndsWith("marker\nlast\n", whole, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Drills_are_only_in_the_suites_that_test_sh_runs_for_drills()
     {
         string[] projects = ["Integration", "Simulation", "Harness", "Tidy.Tests"];
@@ -111,6 +146,30 @@ public sealed class HarnessTests
             Assert.NotNull(TestContext.Current.Test);
             output.WriteLine(name);
         }
+    }
+
+    public sealed class Sharing(SharedList shared) : IClassFixture<SharedList>
+    {
+        [Theory(Explicit = true)]
+        [InlineData("first")]
+        [InlineData("kept")]
+        [InlineData("last")]
+        public void It_adds_a_name_and_removes_all_but_one(string name)
+        {
+            Assert.True(shared.Names.Add(name));
+            shared.Names.RemoveWhere(added => added != "kept");
+        }
+    }
+
+    public sealed class SharedList : IDisposable
+    {
+        private readonly SharedState _state;
+
+        public SharedList() => _state = new(() => Task.FromResult(Names.ToArray()));
+
+        public HashSet<string> Names { get; } = [];
+
+        public void Dispose() => _state.Dispose();
     }
 
     public sealed class PlantedBlock

@@ -189,6 +189,30 @@ public sealed class JobRunnerTests
         Assert.Equal(["urgent", "frequent", "rare"], _runs);
     }
 
+    [Fact]
+    public void The_runner_is_idle_only_while_no_batch_is_running_and_no_job_has_been_woken()
+    {
+        var batch = new TaskCompletionSource<JobStep>();
+        var job = new Job("job", JobScope.Node, Hour, (_, _) => batch.Task) { FirstDelay = Second, WakeDelay = Hour };
+        var runner = Start("a", job);
+        Assert.True(runner.IsIdle);
+
+        _clock.Advance(Second);
+        Assert.False(runner.IsIdle);
+        _clock.Post(() => batch.SetResult(JobStep.Done));
+        _clock.RunUntilIdle();
+        Assert.True(runner.IsIdle);
+
+        job.Wake();
+        Assert.False(runner.IsIdle);
+        _clock.Advance(Second);
+        Assert.False(runner.IsIdle);
+
+        runner.SkipWakeDelays();
+        _clock.RunUntilIdle();
+        Assert.True(runner.IsIdle);
+    }
+
     private static JobStatus Status(JobRunner runner) => runner.Statuses.First();
 
     private JobBatch Record(string label, Func<string, JobStep>? step = null) => (position, _) =>

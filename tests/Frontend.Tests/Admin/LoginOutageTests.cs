@@ -57,7 +57,7 @@ public sealed class LoginOutageTests(PlainLoginNode node) : IClassFixture<PlainL
     /// <summary>MailKit does not tell a temporary failure from a wrong password.</summary>
     private async Task AssertUnavailableAsync(string login)
     {
-        using var client = new TcpClient();
+        using var client = new TcpClient(TestClient.EndPoint);
         await client.ConnectAsync(node.Running.Node.Listeners.First(one => one.Binding == "imap").Endpoint, Cancelled);
         using var replies = new StreamReader(client.GetStream());
         await replies.ReadLineAsync(Cancelled);

@@ -143,7 +143,7 @@ public sealed partial class RoleTableTests(RoleTableTests.Api api) : IClassFixtu
 
         public async ValueTask InitializeAsync()
         {
-            _node = new RunningNode { Resolver = _dns.EndPoint };
+            _node = new RunningNode { MayChangeHost = true, Resolver = _dns.EndPoint };
             _node.Settings["Acme:DirectoryUrl"] = "https://ca.invalid/directory";
             _node.Settings["Web:Bindings:0:Endpoint"] = "127.0.0.1:0";
             _node.Settings["Web:Bindings:0:Tls"] = "None";

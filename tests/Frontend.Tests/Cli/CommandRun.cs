@@ -17,8 +17,17 @@ internal sealed record CommandRun(int Code, string Output, string Error)
         return new CommandRun(code, output.ToString(), error.ToString());
     }
 
-    public static Task<CommandRun> ToAsync(RunningNode node, params string[] arguments) =>
-        AsPersonAsync(null, To(node, arguments));
+    /// <summary>A command that shows the results of background work first waits until that work is done.</summary>
+    public static async Task<CommandRun> ToAsync(RunningNode node, params string[] arguments)
+    {
+        if (arguments is ["trace" or "usage", ..] or ["app-password", "list", ..])
+        {
+            // The command must itself flush the delayed writes that it shows.
+            await node.WaitUntilIdleAsync(flushesWrites: false);
+        }
+
+        return await AsPersonAsync(null, To(node, arguments));
+    }
 
     public static string[] To(RunningNode node, params string[] arguments) =>
         [.. arguments, "--url", node.Url.ToString(), "--token-file", node.TokenFile];

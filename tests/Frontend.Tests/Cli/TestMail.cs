@@ -16,6 +16,7 @@ internal static class TestMail
         using var text = new MemoryStream(Encoding.UTF8.GetBytes($"{headers}\r\n\r\ntext\r\n"));
         using var message = await MimeMessage.LoadAsync(text, cancelled);
         using var client = new SmtpClient { LocalDomain = "client.test" };
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync(gateway.Address.ToString(), gateway.Port, SecureSocketOptions.None, cancelled);
         await client.SendAsync(
             message, MailboxAddress.Parse("sender@far.test"), [MailboxAddress.Parse(recipient)], cancelled);

@@ -130,6 +130,7 @@ public sealed partial class OutgoingSignatureTests : IAsyncLifetime
             using var sent = new MimeMessage(
                 [MailboxAddress.Parse(User)], [MailboxAddress.Parse("bob@remote.test")], "Signed",
                 new TextPart { Text = "Hello." });
+            client.LocalEndPoint = TestClient.EndPoint;
             await client.ConnectAsync("127.0.0.1", port, SecureSocketOptions.None, timeout.Token);
             await client.AuthenticateAsync(User, Password, timeout.Token);
             await client.SendAsync(sent, timeout.Token);

@@ -27,7 +27,7 @@ public sealed class ServedChainTests(ServedChainTests.Fixture fixture) : IClassF
     public async Task A_client_gets_the_file_whose_key_it_can_verify_with_its_chain_unchanged(
         string listener, string name, bool knowsOnlyRsa)
     {
-        using var client = new TcpClient();
+        using var client = new TcpClient(TestClient.EndPoint);
         await client.ConnectAsync(fixture.Listener(listener), Token);
 
         await client.GetStream().WriteAsync(Hello(name, knowsOnlyRsa ? [0xC0, 0x2F] : [0xC0, 0x2F, 0xC0, 0x2B]), Token);
@@ -38,7 +38,7 @@ public sealed class ServedChainTests(ServedChainTests.Fixture fixture) : IClassF
     [Fact]
     public async Task A_TLS_1_3_handshake_completes_after_its_hello_was_inspected()
     {
-        using var client = new TcpClient();
+        using var client = new TcpClient(TestClient.EndPoint);
         await client.ConnectAsync(fixture.Listener("imaps"), Token);
         await using var tls = new SslStream(client.GetStream());
 

@@ -146,6 +146,7 @@ public abstract partial class ClassifierSuite(FeedbackNode node) : LearningUsers
 #pragma warning disable CA5359 // The node has a self-signed certificate.
         using var client = new Pop3Client { ServerCertificateValidationCallback = (_, _, _, _) => true };
 #pragma warning restore CA5359
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync(endpoint.Address.ToString(), endpoint.Port, SecureSocketOptions.StartTls, Cancelled);
         await client.AuthenticateAsync(new SaslMechanismPlain(user, FeedbackNode.Password), Cancelled);
     }

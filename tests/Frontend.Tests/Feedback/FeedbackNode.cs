@@ -25,11 +25,11 @@ public abstract class FeedbackNode(bool isCluster) : ManagedNode(isCluster, hasM
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
-    /// <summary>Adds a remote domain whose SPF record allows loopback, and returns its name.</summary>
+    /// <summary>Adds a remote domain whose SPF record allows the test's client, and returns its name.</summary>
     public string AddSendingDomain()
     {
         var domain = $"far-{NewName()}";
-        Dns.AddText(domain, "v=spf1 ip4:127.0.0.1 -all");
+        Dns.AddText(domain, $"v=spf1 ip4:{TestClient.Address} -all");
         return domain;
     }
 
@@ -50,6 +50,7 @@ public abstract class FeedbackNode(bool isCluster) : ManagedNode(isCluster, hasM
 #pragma warning disable CA5359 // The node has a self-signed certificate.
         using var client = new SmtpClient { ServerCertificateValidationCallback = (_, _, _, _) => true };
 #pragma warning restore CA5359
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync(
             endpoint.Address.ToString(), endpoint.Port,
             login is null ? SecureSocketOptions.None : SecureSocketOptions.StartTls, Cancelled);
@@ -86,7 +87,7 @@ public abstract class FeedbackNode(bool isCluster) : ManagedNode(isCluster, hasM
         settings["Smtp:Bindings:0:SenderChecks"] = "Policy";
         settings["Smtp:Bindings:0:TarpitInterval"] = settings["Smtp:Bindings:1:TarpitInterval"] = "00:00:00";
 
-        // All remote senders of these tests have the same IP address.
+        // All remote senders of a test have the same IP address.
         settings["Smtp:Bindings:0:MessageRateLimit"] = "10000";
         settings["Smtp:Bindings:1:MessageRateLimit"] = "1000";
         settings["Web:Bindings:0:ForwardedHeadersFrom:0"] = "127.0.0.1";
@@ -99,6 +100,6 @@ public abstract class FeedbackNode(bool isCluster) : ManagedNode(isCluster, hasM
         (settings["Smtp:Bindings:2:Name"], settings["Smtp:Bindings:2:Role"]) = ("local", "Relay");
         (settings["Smtp:Bindings:2:Endpoint"], settings["Smtp:Bindings:2:RelayFrom:0"]) = ("127.0.0.1:0", "127.0.0.1");
         settings["Smtp:Bindings:2:TarpitInterval"] = "00:00:00";
-        (settings["Webhooks:AllowedNetworks:0"], settings["Webhooks:Timeout"]) = ("127.0.0.2/32", "00:01:00");
+        settings["Webhooks:AllowedNetworks:0"] = "127.0.0.2/32";
     }
 }

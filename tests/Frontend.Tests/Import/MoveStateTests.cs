@@ -132,6 +132,7 @@ public sealed class MoveStateTests(TwoClusters clusters)
         using var client = new SmtpClient { ServerCertificateValidationCallback = (_, _, _, _) => true };
 #pragma warning restore CA5359
         client.RequireTLS = true;
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync("127.0.0.1", GatewayOf(Old).Port, SecureSocketOptions.StartTls, Cancelled);
         using var message = new MimeMessage { Subject = "Hello", Body = new TextPart { Text = "Hello." } };
         message.From.Add(MailboxAddress.Parse("x@far.test"));

@@ -54,6 +54,7 @@ internal sealed record TenantMove(ManagedNode From, ManagedNode To, string Tenan
     public static async Task DeliverAsync(ManagedNode node, params string[] recipients)
     {
         using var client = new SmtpClient();
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync("127.0.0.1", GatewayOf(node).Port, SecureSocketOptions.None, Cancelled);
         using var message = new MimeMessage { Subject = "Hello", Body = new TextPart { Text = "Hello." } };
         message.From.Add(MailboxAddress.Parse("x@far.test"));

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
 using System.Text;
+using System.Text.RegularExpressions;
 using MailCluster.Actors.Runtime;
 using MailCluster.Frontend.Edge.Insight;
 using MailCluster.Frontend.Options;
@@ -116,7 +117,8 @@ public sealed class CommandTimingTests(SqliteInsightNode node) : IClassFixture<S
     {
         var d = await node.AddTenantAsync();
         using var imap = await node.ImapAsync($"ann@{d}");
-        using var http = new TcpClient(node.Web.Host, node.Web.Port);
+        using var http = new TcpClient(TestClient.EndPoint);
+        await http.ConnectAsync(node.Web.Host, node.Web.Port, TestContext.Current.CancellationToken);
         var login = InsightNode.Base64($"ann@{d}:{ManagedNode.Password}");
         var time = TimeProvider.System;
         var start = time.GetTimestamp();
@@ -160,10 +162,12 @@ public sealed class CommandTimingTests(SqliteInsightNode node) : IClassFixture<S
         var session = slow.GetProperty("session").GetString();
         var end = await node.LoggedAsync(1000, $"session={session},");
         Assert.EndsWith(
-            $"result=ok, trace=, session={session}, client=127.0.0.1, tenant=renamed-{d}, user=ann@{d}",
+            $"result=ok, trace=, session={session}, client={TestClient.Address}, "
+            + $"tenant=renamed-{d}, user=ann@{d}",
             slow.GetProperty("message").GetString(), StringComparison.Ordinal);
         Assert.Matches(
-            @"^imap connection on imap from 127\.0\.0\.1 ended: Quit, [\d.]+ s, 3 commands, 0 messages, \d+ bytes in, "
+            $@"^imap connection on imap from {Regex.Escape($"{TestClient.Address}")} ended: Quit, [\d.]+ s, "
+                + @"3 commands, 0 messages, \d+ bytes in, "
                 + $@"\d+ out, plain, session={session}, tenant=renamed-{d}, user=ann@{d}$",
             end.GetProperty("message").GetString());
     }

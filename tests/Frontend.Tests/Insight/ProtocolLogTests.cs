@@ -48,7 +48,8 @@ public sealed class ProtocolLogTests(SqliteInsightNode node) : IClassFixture<Sql
         var log = await node.OkAsync($"protocol-log show {id}");
         string[] shown =
         [
-            "C: a NAMESPACE", "-- smtp connection on submission from 127.0.0.1", "C: EHLO laptop.example",
+            "C: a NAMESPACE", $"-- smtp connection on submission from {TestClient.Address}",
+            "C: EHLO laptop.example",
             "C: AUTH PLAIN", $"-- logged in as ann@{d}", $"C: RCPT TO:<ann@{d}>", "C: <30 bytes of data>",
             "-- login failed: wrong password", "C: RETR 1", "C: a LOGIN <hidden>", "S: * 2 EXISTS",
             "C: c UID FETCH 2 (BODY.PEEK[])", "C: a SEARCH BODY <hidden>", "C: a STATUS \"\\x1b[2J\"",
@@ -67,7 +68,7 @@ public sealed class ProtocolLogTests(SqliteInsightNode node) : IClassFixture<Sql
     [Fact]
     public async Task A_clients_log_is_followed_until_its_time_is_over()
     {
-        var id = await StartAsync(node, "--client ::ffff:127.0.0.1 --for 1h");
+        var id = await StartAsync(node, $"--client ::ffff:{TestClient.Address} --for 1h");
         var other = await StartAsync(node, "--client 192.0.2.7");
         var following = CommandRun.ToAsync(node.Running, "protocol-log", "show", id, "--follow");
         using (var smtp = new LineClient(node.Running, "gateway"))
@@ -77,7 +78,8 @@ public sealed class ProtocolLogTests(SqliteInsightNode node) : IClassFixture<Sql
 
         await Until.TrueAsync(
             async () => (await node.OkAsync($"protocol-log show {id}")).Contains("Quit", StringComparison.Ordinal));
-        Assert.Contains($"{id}\t127.0.0.1\trunning", await node.OkAsync("protocol-log list"), StringComparison.Ordinal);
+        Assert.Contains(
+            $"{id}\t{TestClient.Address}\trunning", await node.OkAsync("protocol-log list"), StringComparison.Ordinal);
         await node.OkAsync($"protocol-log stop {id}");
         await node.OkAsync($"protocol-log stop {other}");
 

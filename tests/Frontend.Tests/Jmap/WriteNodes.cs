@@ -67,7 +67,7 @@ public abstract class WriteNodes(int count) : IAsyncLifetime
                 ["Jmap:Enabled"] = "true", ["Jmap:AllowPlainHttp"] = "true", ["Accounts:ScramIterations"] = "4096",
                 ["Imap:Bindings:0:Name"] = "imap", ["Imap:Bindings:0:Endpoint"] = "127.0.0.1:0",
                 ["Imap:LoginType"] = "PlainTextLogin", ["Junk:Classifier:Enabled"] = "true",
-                ["Webhooks:AllowedNetworks:0"] = $"{PushService.Allowed}/32", ["Webhooks:Timeout"] = "00:01:00",
+                ["Webhooks:AllowedNetworks:0"] = $"{PushService.Allowed}/32",
                 ["Smtp:Bindings:1:Name"] = "submission", ["Smtp:Bindings:1:Endpoint"] = "127.0.0.1:0",
                 ["Smtp:Bindings:1:Role"] = "Submission",
                 ["Outbound:AuthorityFile"] = Push.AuthorityFile, ["Restore:Trial"] = IsTrial ? "true" : "false",

@@ -55,6 +55,7 @@ public abstract partial class LifecycleNode(bool isCluster) : ManagedNode(isClus
 #pragma warning disable CA5359 // The node has a self-signed certificate.
         client.ServerCertificateValidationCallback = (_, _, _, _) => true;
 #pragma warning restore CA5359
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync("127.0.0.1", At(binding).Port, SecureSocketOptions.StartTls, Cancelled);
         if (user is not null)
         {

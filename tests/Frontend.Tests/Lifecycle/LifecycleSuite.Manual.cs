@@ -67,6 +67,9 @@ public abstract partial class LifecycleSuite
 
         await LeaveWithoutNoticeAsync(Domain, eve, Ann);
         await node.WaitForMessagesAsync(Ann, accepted.Count);
+
+        var webhook = await node.SqlAsync("SELECT CAST(id AS text) FROM webhook WHERE url LIKE '%billing.sink.test%'");
+        await node.OkAsync($"webhook remove {Assert.Single(webhook)}");
     }
 
     private async Task LeaveWithoutNoticeAsync(string domain, string sender, string recipient)

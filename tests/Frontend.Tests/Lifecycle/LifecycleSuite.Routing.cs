@@ -352,7 +352,7 @@ public abstract partial class LifecycleSuite
     /// <summary>Sends as a client in RelayFrom.</summary>
     private async Task RelayAsync(string to, IPAddress? source = null, ReceivedMail? passedOn = null)
     {
-        using var client = new SmtpClient { LocalEndPoint = new(source ?? IPAddress.Loopback, 0) };
+        using var client = new SmtpClient { LocalEndPoint = source is null ? TestClient.EndPoint : new(source, 0) };
         await client.ConnectAsync("127.0.0.1", node.At("relay").Port, SecureSocketOptions.None, Cancelled);
         if (passedOn is null)
         {

@@ -212,7 +212,7 @@ public abstract partial class LifecycleSuite(LifecycleNode node)
 
     private async Task<string> LogInToSieveAsync(string user)
     {
-        using var tcp = new TcpClient();
+        using var tcp = new TcpClient(TestClient.EndPoint);
         await tcp.ConnectAsync(node.At("sieve"), Cancelled);
 #pragma warning disable CA5359 // The node has a self-signed certificate.
         await using var tls = new SslStream(tcp.GetStream(), false, (_, _, _, _) => true);

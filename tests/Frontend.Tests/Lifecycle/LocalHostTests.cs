@@ -23,6 +23,7 @@ public sealed class LocalHostTests(SqliteNode node)
         await node.OkAsync($"tenant lock {d}");
         using var client = new SmtpClient();
         var gateway = node.Running.Node.Listeners.First(static one => one.Binding == "gateway").Endpoint;
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync("127.0.0.1", gateway.Port, SecureSocketOptions.None, cancelled);
         await LifecycleNode.SendAsync(client, "kim@far.test", $"books@{d}");
         Assert.Empty(await node.DescribeAsync($"ann@{other}"));

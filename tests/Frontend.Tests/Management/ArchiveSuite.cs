@@ -113,6 +113,7 @@ public abstract class ArchiveSuite(ManagedNode node)
     {
         var endpoint = node.Running.Node.Listeners.First(listener => listener.Binding == "gateway").Endpoint;
         using var client = new SmtpClient();
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync(endpoint.Address.ToString(), endpoint.Port, SecureSocketOptions.None, Cancelled);
         using var message = new MimeMessage { Subject = "Hello", Body = new TextPart { Text = "Hello." } };
         message.From.Add(MailboxAddress.Parse(from));

@@ -116,6 +116,7 @@ public sealed class RevokedLoginTests(SqliteNode node) : IClassFixture<SqliteNod
 #pragma warning disable CA5359 // The node has a self-signed certificate.
             client.ServerCertificateValidationCallback = (_, _, _, _) => true;
 #pragma warning restore CA5359
+            client.LocalEndPoint = TestClient.EndPoint;
             await client.ConnectAsync(at.Address.ToString(), at.Port, SecureSocketOptions.StartTls, Cancelled);
             await client.AuthenticateAsync(
                 mechanism == "PLAIN"

@@ -269,6 +269,7 @@ public abstract class GroupSuite(ManagedNode node)
         using var client = new SmtpClient { ServerCertificateValidationCallback = (_, _, _, _) => true };
 #pragma warning restore CA5359
         client.LocalDomain = "client.test";
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync(
             endpoint.Address.ToString(), endpoint.Port,
             user is null ? SecureSocketOptions.None : SecureSocketOptions.StartTls, Cancelled);

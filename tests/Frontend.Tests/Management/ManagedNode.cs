@@ -31,10 +31,12 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false, boo
     public const string Password = "correct horse";
     public const string BackupName = "nightly";
 
+    /// <summary>All nodes count together, so that a tenant can be copied from one to another.</summary>
+    private static int s_names;
+
     private readonly DirectoryInfo _scratch = Directory.CreateTempSubdirectory("mailcluster-manage-");
     private readonly LoopbackDns _dns = new();
     private readonly string _masterKey = MasterKey.Generate().FileText;
-    private int _names;
 
     public RunningNode Running { get; private set; } = null!;
 
@@ -97,7 +99,6 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false, boo
         if (isCluster)
         {
             node.Settings["Cluster:Endpoint"] = FreePort.OnLoopback().ToString();
-            node.Settings["Cluster:LeaseDuration"] = "00:01:00";
             (node.Settings["Store:Kind"], node.Settings["Store:ConnectionString"]) = ("PostgreSql", Databases.Store);
             node.Settings["Restore:Databases:0:Name"] = BackupName;
             node.Settings["Restore:Databases:0:ConnectionString"] = Databases.Copy;
@@ -126,12 +127,11 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false, boo
     public string NewPath() => Path.Combine(_scratch.FullName, "work", NewName());
 
     public string NewName() =>
-        string.Create(CultureInfo.InvariantCulture, $"t{Interlocked.Increment(ref _names)}.test");
+        string.Create(CultureInfo.InvariantCulture, $"t{Interlocked.Increment(ref s_names)}.test");
 
     /// <summary>Adds a tenant and a domain of the same name, with the users ann and bob.</summary>
     public Task<string> AddTenantAsync() => AddTenantAsync(NewName());
 
-    /// <param name="name">Every node generates the same names, so a tenant for two nodes needs another.</param>
     public async Task<string> AddTenantAsync(string name)
     {
         await OkAsync($"domain add {name}");
@@ -195,6 +195,7 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false, boo
 #pragma warning disable CA5359 // The node has a self-signed certificate.
         var client = new ImapClient { ServerCertificateValidationCallback = (_, _, _, _) => true };
 #pragma warning restore CA5359
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync(endpoint.Address.ToString(), endpoint.Port, SecureSocketOptions.StartTls, Cancelled);
         await client.AuthenticateAsync(new SaslMechanismPlain(address, password), Cancelled);
         return client;

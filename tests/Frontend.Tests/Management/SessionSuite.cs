@@ -29,7 +29,7 @@ public abstract class SessionSuite(ManagedNode node)
 
         var rows = (await node.OkAsync($"user sessions ann@{d}")).TrimEnd('\n').Split('\n')
             .Select(row => row.Split('\t')).ToArray();
-        Assert.Equal(["a imap 127.0.0.1 ", "a imap 127.0.0.1 phone"],
+        Assert.Equal([$"a imap {TestClient.Address} ", $"a imap {TestClient.Address} phone"],
             rows.Select(row => $"{row[1]} {row[2]} {row[3]} {row[7]}"));
         using var api = node.Running.Client();
         Assert.Contains(

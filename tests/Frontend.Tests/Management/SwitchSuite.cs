@@ -192,6 +192,7 @@ public abstract partial class SwitchSuite(ManagedNode node)
 #pragma warning disable CA5359 // The node has a self-signed certificate.
         var client = new T { ServerCertificateValidationCallback = (_, _, _, _) => true };
 #pragma warning restore CA5359
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync(endpoint.Address.ToString(), endpoint.Port, SecureSocketOptions.StartTls, Cancelled);
         if (user is not null)
         {

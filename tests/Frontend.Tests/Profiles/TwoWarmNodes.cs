@@ -143,6 +143,7 @@ public sealed partial class TwoWarmNodes : IAsyncLifetime
     {
         var node = new RunningNode
         {
+            MayChangeHost = true,
             Resolver = _dns.EndPoint,
             Settings =
             {
@@ -150,7 +151,6 @@ public sealed partial class TwoWarmNodes : IAsyncLifetime
                 ["Store:Kind"] = "PostgreSql",
                 ["Store:ConnectionString"] = database,
                 ["Cluster:Endpoint"] = FreePort.OnLoopback().ToString(),
-                ["Cluster:LeaseDuration"] = "00:01:00",
                 ["Acme:DirectoryUrl"] = "https://ca.invalid/directory",
                 ["Web:Bindings:0:Endpoint"] = "127.0.0.1:0",
                 ["Web:Bindings:0:Tls"] = "None",

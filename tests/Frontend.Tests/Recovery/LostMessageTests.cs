@@ -45,7 +45,7 @@ public sealed class LostMessageTests : IAsyncLifetime
             Settings =
             {
                 ["Store:MasterKeyFile"] = _host.MasterKeyFile, ["Store:Objects:Directory"] = bucket,
-                ["Store:Objects:CacheSize"] = "0", ["Store:Objects:Timeout"] = "00:01:00",
+                ["Store:Objects:CacheSize"] = "0",
                 ["Imap:Bindings:0:Name"] = "imap", ["Imap:Bindings:0:Endpoint"] = "127.0.0.1:0",
                 ["Imap:LoginType"] = "PlainTextLogin", ["Pop3:LoginType"] = "PlainTextLogin",
             },
@@ -154,6 +154,7 @@ public sealed class LostMessageTests : IAsyncLifetime
     private async Task LogInAsync(MailService client, string listener)
     {
         var endpoint = _node.Node.Listeners.First(one => one.Binding == listener).Endpoint;
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync(endpoint.Address.ToString(), endpoint.Port, SecureSocketOptions.None, Token);
         await client.AuthenticateAsync(new SaslMechanismPlain(Ann, Password), Token);
     }

@@ -7,7 +7,7 @@ namespace MailCluster.Frontend.Tests.RoundTrips;
 /// <summary>Sends exactly the given commands to a listener, where a mail library would add its own.</summary>
 internal sealed class LineClient : IDisposable
 {
-    private readonly TcpClient _socket = new() { NoDelay = true };
+    private readonly TcpClient _socket = new(TestClient.EndPoint) { NoDelay = true };
     private readonly StreamReader _reader;
 
     public LineClient(RunningNode node, string binding)

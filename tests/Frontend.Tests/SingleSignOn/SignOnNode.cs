@@ -33,6 +33,7 @@ public abstract class SignOnNode(bool isCluster) : ManagedNode(isCluster, hasMas
 #pragma warning disable CA5359 // The node has a self-signed certificate.
         client.ServerCertificateValidationCallback = (_, _, _, _) => true;
 #pragma warning restore CA5359
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync("127.0.0.1", EndpointOf(binding).Port, SecureSocketOptions.StartTls, Cancelled);
         return client;
     }
@@ -72,6 +73,6 @@ public abstract class SignOnNode(bool isCluster) : ManagedNode(isCluster, hasMas
         settings["Smtp:Bindings:1:TarpitInterval"] = settings["Smtp:Bindings:1:AuthTarpitInterval"] = "00:00:00";
         (settings["Accounts:MaxLogonDelay"], settings["Accounts:MaxLogonFailuresPerSource"]) = ("00:00:00", "10000");
         settings["Accounts:MaxLogonFailuresPerUser"] = $"{FailuresPerUserMax}";
-        (settings["SingleSignOn:AllowedNetworks:0"], settings["SingleSignOn:Timeout"]) = ("127.0.0.2/32", "00:01:00");
+        settings["SingleSignOn:AllowedNetworks:0"] = "127.0.0.2/32";
     }
 }

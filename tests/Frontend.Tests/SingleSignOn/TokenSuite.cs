@@ -309,7 +309,7 @@ public abstract class TokenSuite(SignOnNode node) : IAsyncLifetime
 
     private async Task<string> LogInToSieveAsync(string token)
     {
-        using var tcp = new TcpClient();
+        using var tcp = new TcpClient(TestClient.EndPoint);
         await tcp.ConnectAsync(node.EndpointOf("sieve"), Cancelled);
         await AskAsync(tcp.GetStream(), "");
         await AskAsync(tcp.GetStream(), "STARTTLS\r\n");

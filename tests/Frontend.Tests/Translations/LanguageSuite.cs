@@ -102,6 +102,7 @@ public abstract class LanguageSuite(ManagedNode node)
 #pragma warning disable CA5359 // The node has a self-signed certificate.
         using var client = new SmtpClient { ServerCertificateValidationCallback = (_, _, _, _) => true };
 #pragma warning restore CA5359
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync(endpoint.Address.ToString(), endpoint.Port, SecureSocketOptions.StartTls, Cancelled);
         await client.AuthenticateAsync(new SaslMechanismScramSha256($"bob@{d}", ManagedNode.Password), Cancelled);
         using var message = new MimeMessage { Subject = "Hello", Body = new TextPart { Text = text } };

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
+using Xunit;
 
 namespace MailCluster.Integration.Support;
 
@@ -95,6 +96,8 @@ internal sealed class NodeProcess : IDisposable
             return false;
         }
 
+        // A later test's client could reach a listener that the stopped node has left open.
+        Assert.Empty(Listening.PortsOf(Process.Id));
         lock (Idle)
         {
             Idle.Add(this);

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using MailCluster.Testing;
 
 namespace MailCluster.Integration.Support;
 
@@ -103,8 +104,22 @@ internal sealed class NodeSettings
             {
                 node["WarmUp"] ??= "00:00:00";
             }
+
+            SetLongLimits(file["MailCluster"]!);
         }
 
         return Workplace.Write("mailcluster.json", file.ToJsonString(Indented));
+    }
+
+    private static void SetLongLimits(JsonNode root)
+    {
+        foreach ((string path, string timeout) in LongLimits.Timeouts)
+        {
+            JsonNode? section = path.Split(':').Aggregate((JsonNode?)root, (parent, name) => parent?[name]);
+            if (section is JsonObject keys)
+            {
+                keys["Timeout"] ??= timeout;
+            }
+        }
     }
 }

@@ -33,7 +33,6 @@ public abstract class BlobNode(bool hasObjects) : ManagedNode(isCluster: hasObje
         if (settings.ContainsKey("Store:MasterKeyFile"))
         {
             (settings["Store:Objects:Directory"], settings["Store:Objects:CacheSize"]) = (Bucket, "0");
-            settings["Store:Objects:Timeout"] = "00:01:00";
         }
     }
 }
