@@ -92,7 +92,7 @@ internal sealed class JobLoop(Job job, IJobStore? store, Func<bool> isTrial, Tim
     {
         if (job.WakeDelay > TimeSpan.Zero)
         {
-            var skipped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            var skipped = new TaskCompletionSource();
             _wakeDelaySkipped = skipped;
             await skipped.Task.WaitAsync(job.WakeDelay, time, stop).ConfigureAwait(
                 ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);

@@ -8,7 +8,7 @@ using Xunit;
 namespace MailCluster.Frontend.Tests.Admin;
 
 /// <summary>Tests how the API handles malformed requests and unusual names.</summary>
-public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningNode>
+public sealed class AdminRequestTests(AdminRequestTests.Fixture fixture) : IClassFixture<AdminRequestTests.Fixture>
 {
     private const string Ann = "ann@json.test";
 
@@ -169,7 +169,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
     public async Task Null_or_a_wrong_type_anywhere_in_any_body_is_never_a_server_error()
     {
         await AddAnnAsync();
-        using var client = node.Client();
+        using var client = fixture.Running.Client();
         var document = await client.GetFromJsonAsync<JsonNode>("/openapi/v1.json", Cancelled);
         Assert.Equal(
             document!["paths"]!.AsObject().SelectMany(path => path.Value!.AsObject())
@@ -236,7 +236,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
     public async Task The_location_of_a_new_resource_can_be_fetched_and_deleted(string path, string field, string name)
     {
         await AddAnnAsync();
-        using var client = node.Client();
+        using var client = fixture.Running.Client();
         var body = new JsonObject { [field] = name };
         if (path is "users" or "aliases")
         {
@@ -256,7 +256,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
     {
         await AddAnnAsync();
         await SendAsync("POST", "users", """{"address":"x/y@json.test","password":"x"}""");
-        using var client = node.Client();
+        using var client = fixture.Running.Client();
 
         using var created = await client.PostAsJsonAsync(
             "/admin/v1/users/x%2Fy@json.test/app-passwords", new { name = "tablet" }, Cancelled);
@@ -269,7 +269,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
     [Trait("Tier", "full")]
     public async Task Every_route_that_changes_something_refuses_a_narrowing_parameter_that_it_does_not_have()
     {
-        using var client = node.Client();
+        using var client = fixture.Running.Client();
         var document = await client.GetFromJsonAsync<JsonNode>("/openapi/v1.json", Cancelled);
         foreach (var (path, method, operation, name) in
             from path in document!["paths"]!.AsObject()
@@ -312,7 +312,7 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
     private async Task<(int Status, string Detail)> SendAsync(
         string method, string path, string body, string type = "application/json")
     {
-        using var client = node.Client();
+        using var client = fixture.Running.Client();
         using var request = new HttpRequestMessage(new HttpMethod(method), $"/admin/v1/{path}");
         request.Content = new ByteArrayContent(Encoding.UTF8.GetBytes(body));
         request.Content.Headers.Add("Content-Type", type);
@@ -320,5 +320,15 @@ public sealed class AdminRequestTests(RunningNode node) : IClassFixture<RunningN
         return ((int)answer.StatusCode, answer.IsSuccessStatusCode
             || !(await answer.Content.ReadFromJsonAsync<JsonElement>(Cancelled)).TryGetProperty("detail", out var text)
             ? "" : text.GetString()!);
+    }
+
+    /// <summary>These tests call every route, so they also change the settings of the host.</summary>
+    public sealed class Fixture : IAsyncLifetime
+    {
+        public RunningNode Running { get; } = new() { MayChangeHost = true };
+
+        public ValueTask InitializeAsync() => Running.InitializeAsync();
+
+        public ValueTask DisposeAsync() => Running.DisposeAsync();
     }
 }
