@@ -1,10 +1,13 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
+using MailCluster.Actors.Jobs;
 using MailCluster.Frontend.Options;
 using MailCluster.NodeHost;
 using MailCluster.Testing;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests;
@@ -13,7 +16,9 @@ namespace MailCluster.Frontend.Tests;
 public sealed class RunningNode : IAsyncLifetime
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("mailcluster-test-");
+    private readonly LogBuffer _log = new();
     private Node? _node;
+    private SharedState? _hostState;
 
     internal Node Node => _node!;
 
@@ -32,10 +37,25 @@ public sealed class RunningNode : IAsyncLifetime
     /// <summary>Additional settings, by their keys under "MailCluster".</summary>
     public Dictionary<string, string> Settings { get; } = [];
 
-    /// <summary>The end of the log, once the node has started.</summary>
-    public FailureLog? Log { get; private set; }
+    /// <summary>Lets the tests of a fixture leave the host changed. Only for tests of such changes.</summary>
+    public bool MayChangeHost { get; init; }
 
     public Uri Url => new($"http://{Node.Listeners.First(listener => listener.Binding == "http").Endpoint}");
+
+    /// <summary>
+    /// Returns the round trips of <paramref name="work"/> and of the prefetches and jobs that it starts, but none of
+    /// the background work of earlier commands.
+    /// </summary>
+    public static async Task<IReadOnlyList<RoundTrip>> RecordAsync(
+        PostgresProxy proxy, Func<Task> work, params IReadOnlyList<RunningNode> nodes)
+    {
+        await Task.WhenAll(nodes.Select(node => node.WaitUntilIdleAsync()));
+        return await proxy.RecordAsync(async () =>
+        {
+            await work();
+            await Task.WhenAll(nodes.Select(node => node.WaitUntilIdleAsync(flushesWrites: false)));
+        });
+    }
 
     public async ValueTask InitializeAsync()
     {
@@ -72,6 +92,7 @@ public sealed class RunningNode : IAsyncLifetime
             settings.TryAdd($"MailCluster:Smtp:Bindings:{listener}:AuthTarpitInterval", "00:00:00");
         }
 
+        SetLongLimits(settings);
         var configuration = new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
         var options = ConfigurationLoader.Load(configuration, null, DataDirectory).Options;
         if (options.Store.Kind == StoreKind.Sqlite)
@@ -80,14 +101,44 @@ public sealed class RunningNode : IAsyncLifetime
         }
 
         ReadyRsaKeys.UseForDkim();
-        _node = await Composition.OpenAsync(options, Log = new FailureLog(), Time);
+        _node = await Composition.OpenAsync(options, new FailureLog(_log), Time);
         await _node.StartAsync(CancellationToken.None);
+
+        // A node that starts outside of a test belongs to a fixture.
+        if (TestContext.Current.Test is null && !MayChangeHost)
+        {
+            _hostState = HostState.Watch(Node.Services);
+        }
     }
 
     public async ValueTask DisposeAsync()
     {
+        _hostState?.Dispose();
         await Node.DisposeAsync();
+        _log.Complete();
         _directory.Delete(recursive: true);
+    }
+
+    /// <summary>Waits for a line of the log that contains all the texts, and returns the first one.</summary>
+    public Task<string> WaitForLogAsync(params string[] texts) => _log.WaitForLineAsync(
+        line => texts.All(text => line.Contains(text, StringComparison.Ordinal)), string.Join(" and ", texts));
+
+    /// <summary>Returns everything that the node has logged before this call, by reading up to a marker.</summary>
+    public Task<string> LogUpToNowAsync()
+    {
+        var marker = $"Marker {Guid.NewGuid()}";
+        return _log.ReadToMarkerAsync(WriteMarker, line => line.Contains(marker, StringComparison.Ordinal));
+
+        void WriteMarker() =>
+            Node.Loggers.CreateLogger("Tests").Log(LogLevel.Information, default, marker, null, (text, _) => text);
+    }
+
+    /// <inheritdoc cref="BackgroundWork.WaitUntilIdleAsync"/>
+    public async Task WaitUntilIdleAsync(bool flushesWrites = true)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+        deadline.CancelAfter(Until.LongestWait);
+        await Node.Services.GetRequiredService<BackgroundWork>().WaitUntilIdleAsync(flushesWrites, deadline.Token);
     }
 
     public HttpClient Client(string? token = null)
@@ -96,5 +147,24 @@ public sealed class RunningNode : IAsyncLifetime
         client.DefaultRequestHeaders.Authorization =
             new AuthenticationHeaderValue("Bearer", token ?? File.ReadAllText(TokenFile).Trim());
         return client;
+    }
+
+    private static void SetLongLimits(Dictionary<string, string?> settings)
+    {
+        foreach (var (section, timeout) in LongLimits.Timeouts)
+        {
+            if (Has(section))
+            {
+                settings.TryAdd($"MailCluster:{section}:Timeout", timeout);
+            }
+        }
+
+        if (Has("Cluster"))
+        {
+            settings.TryAdd("MailCluster:Cluster:LeaseDuration", "00:01:00");
+        }
+
+        bool Has(string section) =>
+            settings.Keys.Any(key => key.StartsWith($"MailCluster:{section}:", StringComparison.Ordinal));
     }
 }

@@ -34,24 +34,13 @@ public abstract partial class LifecycleNode(bool isCluster) : ManagedNode(isClus
         await client.SendAsync(message, Cancelled);
     }
 
-    public static async Task UntilAsync(Func<Task<bool>> condition)
-    {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(Cancelled);
-        deadline.CancelAfter(TimeSpan.FromMinutes(1));
-        using var polls = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        while (!await condition())
-        {
-            await polls.WaitForNextTickAsync(deadline.Token);
-        }
-    }
-
     public async Task ReceiveAsync(string to, string subject = "Hello", string from = "customer@sink.test")
     {
         using var client = await ConnectAsync<SmtpClient>("gateway");
         await SendAsync(client, from, to, subject);
     }
 
-    public Task WaitForMessagesAsync(string address, int count) => UntilAsync(async () => count == (await SqlAsync(
+    public Task WaitForMessagesAsync(string address, int count) => Until.TrueAsync(async () => count == (await SqlAsync(
         "SELECT 'x' FROM message m JOIN account a ON a.id = m.mailbox JOIN domain d ON d.id = a.domain "
         + "WHERE a.folded || '@' || d.folded = $1", address)).Length);
 
@@ -66,6 +55,7 @@ public abstract partial class LifecycleNode(bool isCluster) : ManagedNode(isClus
 #pragma warning disable CA5359 // The node has a self-signed certificate.
         client.ServerCertificateValidationCallback = (_, _, _, _) => true;
 #pragma warning restore CA5359
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync("127.0.0.1", At(binding).Port, SecureSocketOptions.StartTls, Cancelled);
         if (user is not null)
         {

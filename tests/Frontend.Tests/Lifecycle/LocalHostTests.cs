@@ -23,13 +23,14 @@ public sealed class LocalHostTests(SqliteNode node)
         await node.OkAsync($"tenant lock {d}");
         using var client = new SmtpClient();
         var gateway = node.Running.Node.Listeners.First(static one => one.Binding == "gateway").Endpoint;
+        client.LocalEndPoint = TestClient.EndPoint;
         await client.ConnectAsync("127.0.0.1", gateway.Port, SecureSocketOptions.None, cancelled);
         await LifecycleNode.SendAsync(client, "kim@far.test", $"books@{d}");
         Assert.Empty(await node.DescribeAsync($"ann@{other}"));
 
         await node.OkAsync($"tenant unlock {d}");
 
-        await LifecycleNode.UntilAsync(async () => await node.DescribeAsync($"ann@{other}") is [_]);
+        await Until.TrueAsync(async () => await node.DescribeAsync($"ann@{other}") is [_]);
         Assert.Equal(0, node.Dns.Questions(other, DnsRecordType.Mx));
     }
 }

@@ -24,7 +24,8 @@ public sealed class PackUpgradeTests
             SELECT count(*) FROM message m LEFT JOIN body_tail t ON t.body = m.body
             WHERE m.removed IS NULL AND coalesce(t.source, m.body) NOT IN (SELECT body FROM packed_body)
             """;
-        Until.True(() => host.Query(Unpacked) == "0", "all mail is packed", state: () => host.Node.Admin("jobs"));
+        Until.True(() => host.Query(Unpacked) == "0", "all mail is packed", state: host.Node.LogForFailure);
+
         Assert.NotEmpty(host.PackFiles);
         Assert.False(UpgradeWitness.IsFinished(host.Node));
 
