@@ -94,8 +94,7 @@ internal sealed class JobLoop(Job job, IJobStore? store, Func<bool> isTrial, Tim
         {
             var skipped = new TaskCompletionSource();
             _wakeDelaySkipped = skipped;
-            await skipped.Task.WaitAsync(job.WakeDelay, time, stop).ConfigureAwait(
-                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            _ = await Task.WhenAny(skipped.Task, Task.Delay(job.WakeDelay, time, stop));
         }
     }
 

@@ -8,12 +8,18 @@ internal sealed class PendingWork
     public bool IsIdle => Volatile.Read(ref _running) == 0;
 
     /// <summary>Counts the task until it ends. The task must handle its own failures.</summary>
-    public void Add(Task task)
+    public void Add(Task task) => _ = CountAsync(task);
+
+    private async Task CountAsync(Task task)
     {
-        if (!task.IsCompleted)
+        _ = Interlocked.Increment(ref _running);
+        try
         {
-            _ = Interlocked.Increment(ref _running);
-            task.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(() => Interlocked.Decrement(ref _running));
+            await task;
+        }
+        finally
+        {
+            _ = Interlocked.Decrement(ref _running);
         }
     }
 }
