@@ -1,5 +1,4 @@
 using System.Text;
-using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;

@@ -1,7 +1,6 @@
 using System.Threading.Channels;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Renames;
 using MailCluster.Testing;
 using Xunit;

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using MailCluster.Cluster;
 using MailCluster.Shared.Cluster;
 using MailCluster.Testing;
-using Microsoft.Extensions.Logging;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cluster;

@@ -1,7 +1,6 @@
 using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Nodes;
 using MailCluster.Frontend.Tests.Cli;
-using MailCluster.Frontend.Tests.Lifecycle;
 using MailCluster.Frontend.Tests.Management;
 using MailCluster.Frontend.Tests.RoundTrips;
 using MailCluster.Testing;

@@ -126,8 +126,10 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false, boo
     /// <summary>Returns a path that does not exist yet.</summary>
     public string NewPath() => Path.Combine(_scratch.FullName, "work", NewName());
 
+#pragma warning disable CA1822 // tests ask their node for a name, and need not know that all nodes share the counter
     public string NewName() =>
         string.Create(CultureInfo.InvariantCulture, $"t{Interlocked.Increment(ref s_names)}.test");
+#pragma warning restore CA1822
 
     /// <summary>Adds a tenant and a domain of the same name, with the users ann and bob.</summary>
     public Task<string> AddTenantAsync() => AddTenantAsync(NewName());

@@ -6,7 +6,6 @@ using MailCluster.Frontend.Tests.RoundTrips;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Sharing;
 using Microsoft.Extensions.DependencyInjection;
-using Npgsql;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Profiles;

@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using MailCluster.Actors.Collections;
-using MailCluster.Frontend.Tests.Feedback;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.SingleSignOn;

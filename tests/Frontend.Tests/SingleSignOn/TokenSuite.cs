@@ -6,7 +6,6 @@ using System.Text;
 using MailCluster.Actors.Collections;
 using MailCluster.Admin.AppPasswords;
 using MailCluster.Admin.Operations;
-using MailCluster.Frontend.Tests.Feedback;
 using MailCluster.Frontend.Tests.Management;
 using MailCluster.Intake.SingleSignOn;
 using MailCluster.Shared.Sasl;
