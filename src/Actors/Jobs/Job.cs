@@ -93,7 +93,8 @@ internal sealed class Job(string name, JobScope scope, TimeSpan interval, JobBat
     /// <summary>Replaces the runner's log event for any other exception.</summary>
     public Action<Exception>? LogFailure { get; init; }
 
-    /// <summary>True while the job waits and has not been woken. The order of the two checks matters.</summary>
+    /// <summary>True while the job waits and has not been woken.</summary>
+    /// <remarks>A woken job clears the flag before it takes its signal, so the signal must be checked first.</remarks>
     public bool IsAsleep => _signals.Reader.Count == 0 && _isWaiting;
 
     /// <summary>Ends the wait for the next run on this node. A call during a run causes one more.</summary>

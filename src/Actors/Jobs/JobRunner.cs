@@ -22,7 +22,8 @@ internal sealed class JobRunner(TimeProvider time, ILogger log, IJobStore? store
 
     public IEnumerable<JobStatus> Statuses => _jobs.Select(static job => job.Loop.Status);
 
-    /// <summary>True if no job is running or has been woken, or if the runner has been stopped.</summary>
+    /// <summary>True if every job waits for a timer or a wake-up, or if the runner has been stopped.</summary>
+    /// <remarks>A wake-up does not shorten a job's first delay, or the pause between its batches.</remarks>
     public bool IsIdle => _stop.IsCancellationRequested || _jobs.All(static job => job.Loop.IsIdle);
 
     /// <summary>Returns without waiting for a batch. Calls must not overlap.</summary>
