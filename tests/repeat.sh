@@ -48,6 +48,8 @@ for ((round = 1; round <= rounds; round++)); do
   setsid "$@" >"$folder/output.txt" 2>&1 &
   session=$!
   wait "$session" || code=$?
+  # A round that has crashed can leave nodes behind, which would disturb the next one.
+  members_of "$session" | xargs --no-run-if-empty kill 2>/dev/null
   session=
 
   read -r p f < <(sed -n 's/^\([0-9]*\) passed, \([0-9]*\) failed$/\1 \2/p' "$folder/output.txt" | tail -n 1)
