@@ -67,7 +67,8 @@ public sealed partial class NewUserTests
 
     private static string LineBelow(Node node, string heading)
     {
-        node.WaitForLog(line => line.Trim() == heading, heading);
+        // This is the last line of the instructions.
+        node.WaitForLog("Ctrl-C stops it.");
         string[] lines = [.. node.LogUpToNow().Split('\n').Select(line => line.Trim())];
         int at = Array.IndexOf(lines, heading);
         return lines[at + 1];

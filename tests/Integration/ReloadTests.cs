@@ -6,17 +6,30 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Changes the configuration file of one running node. Each test changes other settings.</summary>
+/// <summary>Changes the configuration file of one running node. It is restored after each test.</summary>
 [Trait("Group", "operations")]
-public sealed class ReloadTests(ReloadTests.Site site) : IClassFixture<ReloadTests.Site>
+public sealed class ReloadTests(ReloadTests.Site site) : IClassFixture<ReloadTests.Site>, IDisposable
 {
     private const string Letter = "Subject: reload\r\n\r\nbody\r\n";
+
+    private readonly JsonNode _original = site.Settings.Root.DeepClone();
 
     private Node Node => site.Node;
 
     private JsonObject Root => site.Settings.Root;
 
     private JsonObject Gateway => site.Settings.Gateway;
+
+    public void Dispose()
+    {
+        Root.Clear();
+        foreach ((string section, JsonNode? keys) in _original.AsObject())
+        {
+            Root[section] = keys?.DeepClone();
+        }
+
+        Reload();
+    }
 
     [Fact]
     public void New_connections_get_a_changed_limit_and_open_ones_keep_the_old_one()
@@ -131,14 +144,16 @@ public sealed class ReloadTests(ReloadTests.Site site) : IClassFixture<ReloadTes
     [Fact]
     public void Sighup_changes_the_log_and_turns_on_a_line_for_each_message()
     {
+        Root["Log"] = new JsonObject { ["Level"] = "Information" };
+        Reload();
+        Node.Deliver(1, Letter);
+        Assert.DoesNotContain(" delivered: client=", Node.LogUpToNow(), StringComparison.Ordinal);
         Root["Log"] = new JsonObject { ["Format"] = "Text", ["Messages"] = true };
         site.Settings.WriteConfiguration();
 
         Node.HangUp();
 
         AwaitLog(@"info .*\[2303\] Reloaded .*Log:Format, Log:Level, Log:Messages");
-        string[] linesBeforeReload = [.. Node.LogUpToNow().Split('\n').Where(line => line.StartsWith('{'))];
-        Assert.DoesNotContain("2023", linesBeforeReload.SelectMany(line => line.Split('"', ':', ',', '[', ']')));
         using Dialogue smtp = Dialogue.Smtp(Node.Smtp);
         string id = EndOfData(smtp).Trim().Split(' ')[^1];
         AwaitLog($@"\[2023\] Message {id} delivered: client=127.0.0.1, .*from=<a@far.test>, to=<{Node.User(1)}>");

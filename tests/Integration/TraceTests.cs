@@ -36,7 +36,7 @@ public sealed class TraceTests
                 (Event(refusal), Text(refusal, "recipient"), Text(refusal, "reason")));
 
             node.WaitUntilIdle();
-        JsonElement login = Assert.Single(Trace(node, "--address", Node.User(2), "--event", "login-failed"));
+            JsonElement login = Assert.Single(Trace(node, "--address", Node.User(2), "--event", "login-failed"));
             Assert.Equal(
                 (Node.User(2), "127.0.0.1", "pop3: wrong password"),
                 (Text(login, "user"), Text(login, "source"), Text(login, "reason")));

@@ -77,9 +77,17 @@ internal static partial class StartupHook
     /// <summary>It answers on standard error, where the answer cannot end up inside a line of the log.</summary>
     private static async Task ReportIdleAsync(HostWatch hosts)
     {
-        var work = (BackgroundWork)hosts.Services.GetService(typeof(BackgroundWork))!;
-        await work.WaitUntilIdleAsync(flushesWrites: true, CancellationToken.None);
-        await Console.Error.WriteLineAsync("-- idle");
+        try
+        {
+            var work = (BackgroundWork)hosts.Services.GetService(typeof(BackgroundWork))!;
+            await work.WaitUntilIdleAsync(flushesWrites: true, CancellationToken.None);
+            await Console.Error.WriteLineAsync("-- idle");
+        }
+        catch (ObjectDisposedException failure)
+        {
+            // The host that was built last is the scratch node of a warm-up.
+            await Console.Error.WriteLineAsync($"A node that has warmed up has no barrier: {failure.Message}");
+        }
     }
 
     /// <summary>The first signal drains the node, and the next one ends its wait for clients and peers.</summary>

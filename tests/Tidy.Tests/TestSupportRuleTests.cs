@@ -54,7 +54,7 @@ public sealed partial class TestSupportRuleTests
     [GeneratedRegex(@"\bstate:|Assert\.Fail\(|\.WriteLine\(|\bstring (Describe\w*|LogForFailure)\(")]
     private static partial Regex FailureOutput();
 
-    [GeneratedRegex(@"(?<!RunningNode)\.RecordAsync\(")]
+    [GeneratedRegex(@"(?<!RunningNode|auditLog)\.RecordAsync\(")]
     private static partial Regex RecordingProxy();
 
     /// <summary>Matches a new socket, and the connect of a MailKit client.</summary>

@@ -41,7 +41,7 @@ public sealed class PostgresNodeReportTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Jobs_and_rebalancing_send_no_notification_unless_an_old_node_runs()
+    public async Task Jobs_and_rebalancing_send_no_notification()
     {
         var user = $"ann@{await _first.AddTenantAsync()}";
         foreach (var node in _nodes)

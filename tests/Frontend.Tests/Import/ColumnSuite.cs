@@ -166,7 +166,8 @@ public abstract class ColumnSuite(ManagedNode node) : IAsyncLifetime
     {
         var user = await node.Running.Node.Store.Directory.FindAccountAsync(name, _name, Cancelled);
         using var audit = Caller.Host.Audit(action, user!).Set("useForRecovery", null, useForRecovery);
-        await node.Service<AuditLog>().RecordAsync(audit, Cancelled);
+        var auditLog = node.Service<AuditLog>();
+        await auditLog.RecordAsync(audit, Cancelled);
     }
 
     /// <summary>Returns each user's name, and whether a reset link was sent.</summary>

@@ -12,7 +12,7 @@ using Xunit;
 namespace MailCluster.Integration.Directories;
 
 /// <summary>A node whose tenants may use directories on 127.0.0.1, with its own DNS server and CA.</summary>
-public sealed class DirectoryNode : IAsyncDisposable
+public class DirectoryNode : IAsyncDisposable
 {
     private readonly HttpClient _http;
 
@@ -21,11 +21,12 @@ public sealed class DirectoryNode : IAsyncDisposable
     {
     }
 
-    internal DirectoryNode(string loginCacheTime)
+    internal DirectoryNode(string loginCacheTime, string? timeout = null)
     {
         NodeSettings settings = new(Workplace) { SeedUsers = 1 };
         Configure(settings, Dns);
         settings.Root["Directories"]!["LoginCacheTime"] = loginCacheTime;
+        settings.Root["Directories"]!["Timeout"] = timeout;
         settings.Root["Web"] = JsonNode.Parse("""{ "Bindings": [{ "Endpoint": "127.0.0.1:0", "Tls": "None" }] }""");
         Running = Node.Start(settings);
         _http = new HttpClient(new SocketsHttpHandler { UseProxy = false })
@@ -53,7 +54,7 @@ public sealed class DirectoryNode : IAsyncDisposable
         // The second network is that of the tests' own network namespaces.
         settings.Root["Directories"] = new JsonObject
         {
-            ["AllowedNetworks"] = new JsonArray("127.0.0.1/32", "198.18.0.0/16"), ["Timeout"] = "00:00:05",
+            ["AllowedNetworks"] = new JsonArray("127.0.0.1/32", "198.18.0.0/16"),
         };
     }
 
@@ -131,6 +132,7 @@ public sealed class DirectoryNode : IAsyncDisposable
         await Dns.DisposeAsync();
         Authority.Dispose();
         Workplace.Dispose();
+        GC.SuppressFinalize(this);
     }
 }
 

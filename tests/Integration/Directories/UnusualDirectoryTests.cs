@@ -6,8 +6,11 @@ using static MailCluster.Integration.Directories.ScriptedDirectory;
 
 namespace MailCluster.Integration.Directories;
 
+/// <summary>A node with a short timeout, for the tests of servers that do not answer.</summary>
+public sealed class ImpatientDirectoryNode() : DirectoryNode(loginCacheTime: "00:00:00", timeout: "00:00:05");
+
 [Trait("Group", "directories")]
-public sealed class UnusualDirectoryTests(DirectoryNode node) : IClassFixture<DirectoryNode>
+public sealed class UnusualDirectoryTests(ImpatientDirectoryNode node) : IClassFixture<ImpatientDirectoryNode>
 {
     [Fact]
     public void An_empty_password_never_reaches_a_server_that_would_accept_it()

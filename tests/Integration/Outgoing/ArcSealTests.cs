@@ -101,10 +101,18 @@ public sealed class ArcSealTests(OutgoingNode fixture) : IClassFixture<OutgoingN
         Assert.Equal(1, Api.Metric("arc_seals_total{result=\"no_key\"}"));
 
         Api.Call("PATCH", "sending", new { arcDomain = "provider.test" });
-        string text = Forward(2);
-        Api.Call("PATCH", "sending/tenants/keyless.test", new { arcSealing = "off" });
-        Assert.DoesNotContain("ARC-Seal", Forward(3), StringComparison.Ordinal);
-        Api.Call("PATCH", "sending", new { arcDomain = "inherit" });
+        string text;
+        try
+        {
+            text = Forward(2);
+            Api.Call("PATCH", "sending/tenants/keyless.test", new { arcSealing = "off" });
+            Assert.DoesNotContain("ARC-Seal", Forward(3), StringComparison.Ordinal);
+        }
+        finally
+        {
+            Api.Call("PATCH", "sending", new { arcDomain = "inherit" });
+        }
+
         Assert.StartsWith("arc=pass sets=1 dkim=none", Verify(text, "provider.test"), StringComparison.Ordinal);
 
         Api.Submit("ann@provider.test", "to@far-provider.test");

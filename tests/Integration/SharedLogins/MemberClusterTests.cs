@@ -24,7 +24,7 @@ public sealed class MemberClusterTests(SharedCluster shared)
         unnoticed.Ask("STAT", "+OK");
 
         // No node gets a notice of this change, so only a check before the command can find it.
-        cluster.Execute("DELETE FROM share");
+        cluster.Execute("DELETE FROM share WHERE mailbox IN (SELECT id FROM account WHERE folded = 'info')");
         unnoticed.Ask("STAT", "-ERR Access to the mailbox was withdrawn");
 
         Dialogue Open(int user) =>

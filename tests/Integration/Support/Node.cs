@@ -28,6 +28,9 @@ internal sealed partial class Node : IDisposable
     private Dictionary<string, List<IPEndPoint>> _endpoints = [];
     private volatile bool _isDisposed;
 
+    /// <summary>Null unless a fixture has started the node, so that several tests use it.</summary>
+    private FixtureState? _fixtureState;
+
     /// <summary>Whether the test has paused the process or told it to end.</summary>
     private volatile bool _isDisturbed;
 
@@ -62,6 +65,8 @@ internal sealed partial class Node : IDisposable
     /// <summary>The process id of the node itself, not of its wrapper.</summary>
     public int ProcessId { get; private set; }
 
+    private bool HasBarrier => _host.IsShared && !_isDisturbed && !HasExited;
+
     private string ReadyFile => _settings.Workplace.File("ready");
 
     public static Node Start(NodeSettings settings)
@@ -72,6 +77,12 @@ internal sealed partial class Node : IDisposable
             MigratedStore.Prepare(settings.Workplace.DataDirectory, TimeProvider.System.GetUtcNow());
         }
 
+        bool isOfFixture = TestContext.Current.Test is null;
+        if (isOfFixture)
+        {
+            FixtureState.LiftSharedLimits(settings);
+        }
+
         Node node = new(settings, settings.MayShareProcess);
         try
         {
@@ -80,6 +91,7 @@ internal sealed partial class Node : IDisposable
                 settings.LongestStart);
             Assert.True(File.Exists(node.ReadyFile), $"The node ended before it was ready:\n{node.LogForFailure()}");
             node.ReadReadyFile();
+            node._fixtureState = isOfFixture ? new(node, settings) : null;
             return node;
         }
         catch
@@ -133,6 +145,12 @@ internal sealed partial class Node : IDisposable
     /// <summary>Runs a mailcluster command against this node and expects exit code 0.</summary>
     public string Admin(params string[] words)
     {
+        // These commands show what the node writes after it has answered a client.
+        if (HasBarrier && words is (["trace" or "usage", ..] or ["app-password", "list", ..]))
+        {
+            WaitUntilIdle();
+        }
+
         ToolResult result = AdminCommand.Try(this, words);
         Assert.True(result.ExitCode == 0, $"mailcluster {string.Join(' ', words)}: {result.ExitCode}\n{result.Output}");
         return result.Output;
@@ -149,9 +167,20 @@ internal sealed partial class Node : IDisposable
     /// Returns everything that the node has logged before this call. A running node is made to log a marker, by a
     /// POP3 session without a login, and the log is read up to that line. That needs the log level Information.
     /// </summary>
-    public string LogUpToNow() =>
-        _log.ReadToMarkerAsync(WriteLogMarker, line => line.Contains(LogMarker, StringComparison.Ordinal))
+    /// <remarks>
+    /// The node of a fixture first ends its background work, which logs too. Any other node may be in an outage, so
+    /// there the test calls <see cref="WaitUntilIdle"/> if it needs that.
+    /// </remarks>
+    public string LogUpToNow()
+    {
+        if (HasBarrier && _fixtureState is not null)
+        {
+            WaitUntilIdle();
+        }
+
+        return _log.ReadToMarkerAsync(WriteLogMarker, line => line.Contains(LogMarker, StringComparison.Ordinal))
             .GetAwaiter().GetResult();
+    }
 
     /// <inheritdoc cref="LogBuffer.LogForFailure"/>
     public string LogForFailure() => _log.LogForFailure();
@@ -221,6 +250,7 @@ internal sealed partial class Node : IDisposable
             return;
         }
 
+        _fixtureState?.Dispose();
         KeepLog();
         // Client threads may still ask whether the node has exited.
         _isDisposed = true;

@@ -97,7 +97,12 @@ internal sealed class NodeProcess : IDisposable
         }
 
         // A later test's client could reach a listener that the stopped node has left open.
-        Assert.Empty(Listening.PortsOf(Process.Id));
+        if (Listening.PortsOf(Process.Id).ToList() is [_, ..] ports)
+        {
+            Process.Kill(entireProcessTree: true);
+            Assert.Fail($"The stopped node has left ports open: {string.Join(", ", ports)}");
+        }
+
         lock (Idle)
         {
             Idle.Add(this);

@@ -38,6 +38,7 @@ public sealed class ConsoleGuardTests(ConsoleSite site) : IClassFixture<ConsoleS
 
         await user.PostAsync("/login/second-step", "code", "code=123456");
 
+        site.Node.WaitUntilIdle();
         Answer trace = await admin.GetAsync(tenant.Fill("/trace?q={user}"));
         Assert.Contains("wrong second factor", trace.Text, StringComparison.Ordinal);
     }
