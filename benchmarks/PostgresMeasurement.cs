@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
@@ -60,8 +61,8 @@ internal static class PostgresMeasurement
         await using var source = NpgsqlDataSource.Create(connection);
         await using var join = source.CreateCommand(
             "WITH joined AS (INSERT INTO node (name, incarnation, address, state, lease_until, version, wire_version) "
-            + "VALUES ('a', nextval('incarnation'), '127.0.0.1:1', 1, now() + interval '1 hour', '', 6) "
-            + "RETURNING id, incarnation) SELECT id, incarnation FROM joined");
+            + "VALUES ('a', nextval('incarnation'), '127.0.0.1:1', 1, now() + interval '1 hour', '', "
+            + $"{WireFrames.Version}) RETURNING id, incarnation) SELECT id, incarnation FROM joined");
         NodePeer node;
         await using (var row = await join.ExecuteReaderAsync())
         {

@@ -3,6 +3,7 @@ using System.Diagnostics.Metrics;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Certificates;
 using MailCluster.Admin.Operations;
@@ -203,7 +204,7 @@ internal sealed class AcmeRig : IAsyncDisposable
             connection, TimeProvider.System, NullLoggerFactory.Instance, Token);
         _ = await PostgresServer.Shared.ExecuteAsync(
             "INSERT INTO node (name, incarnation, address, state, lease_until, version, wire_version) "
-            + "VALUES ('a', 1, '127.0.0.1:1', 1, now() + interval '1 hour', 'test', 6)",
+            + $"VALUES ('a', 1, '127.0.0.1:1', 1, now() + interval '1 hour', 'test', {WireFrames.Version})",
             new Npgsql.NpgsqlConnectionStringBuilder(connection).Database!);
         return await PostgresMailStore.OpenAsync(
             database, new(new(1), new(1)), new() { Silence = TimeSpan.FromSeconds(30) }, TimeProvider.System,
