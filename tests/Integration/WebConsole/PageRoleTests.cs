@@ -52,6 +52,8 @@ public sealed class PageRoleTests(ConsoleSite site) : IClassFixture<ConsoleSite>
             }
         }
 
+        // One of the forms changes this setting of the host.
+        await site.ApiAsync(HttpMethod.Patch, "sending", new { destinationConnections = "inherit" });
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
     }
 
