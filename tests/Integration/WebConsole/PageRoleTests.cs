@@ -52,8 +52,6 @@ public sealed class PageRoleTests(ConsoleSite site) : IClassFixture<ConsoleSite>
             }
         }
 
-        // One of the forms changes this setting of the host.
-        await site.ApiAsync(HttpMethod.Patch, "sending", new { destinationConnections = "inherit" });
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
     }
 
@@ -101,6 +99,8 @@ public sealed class PageRoleTests(ConsoleSite site) : IClassFixture<ConsoleSite>
             }
         }
 
+        // One of the forms changes this setting of the host.
+        await site.ApiAsync(HttpMethod.Patch, "sending", new { destinationConnections = "inherit" });
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
     }
 
