@@ -14,6 +14,8 @@ namespace MailCluster.ActorKit.Tests;
 /// <summary>Akka's TestKit on an actor system configured like a node's, with a clock that the test controls.</summary>
 public abstract class ActorKit : TestKit
 {
+    private static readonly TimeSpan LongestLogWait = TimeSpan.FromSeconds(60);
+
     private readonly Dependencies _around;
 
     protected ActorKit(string? special = null)
@@ -26,8 +28,10 @@ public abstract class ActorKit : TestKit
 
     protected FakeTimeProvider Time => _around.Time;
 
-    /// <summary>The log messages, formatted as "Level: text".</summary>
-    protected IReadOnlyCollection<string> LogLines => _around.Lines;
+    /// <summary>Waits for a log message, formatted as "Level: text". Akka's logger is an actor of its own.</summary>
+    protected Task WaitForLogAsync(string start) => AwaitConditionAsync(
+        () => Task.FromResult(_around.Lines.Any(line => line.StartsWith(start, StringComparison.Ordinal))),
+        LongestLogWait, $"no log line begins with \"{start}\"");
 
     /// <summary>Returns the sum of an actor metric, given by name and tag, such as "dead_letters failed".</summary>
     protected long Count(string instrument) => _around.Sums.GetValueOrDefault("mailcluster.actors." + instrument);

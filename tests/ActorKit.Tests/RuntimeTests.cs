@@ -49,7 +49,7 @@ public sealed class RuntimeTests : ActorKit
         Assert.Equal(7, await AskAsync(echo, new Letter(7)));
         Assert.Equal(1, Count("restarts"));
         Assert.Equal(1, Count("dead_letters failed"));
-        Assert.Contains(LogLines, line => line.StartsWith("Error: akka://kit/user/echo", StringComparison.Ordinal));
+        await WaitForLogAsync("Error: akka://kit/user/echo");
     }
 
     [Fact]
