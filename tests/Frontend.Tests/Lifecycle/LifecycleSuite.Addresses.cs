@@ -6,7 +6,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Lifecycle;
 
-/// <summary>What a removed user's address passes on when the host or the tenant gives it out again.</summary>
+/// <summary>Tests which settings a new user inherits when the host or the tenant reuses an address.</summary>
 public abstract partial class LifecycleSuite
 {
     public static TheoryData<string> WaysToGiveAnAddress =>
