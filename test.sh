@@ -32,6 +32,8 @@ set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")" || exit
 # shellcheck source=build-settings.sh
 source ./build-settings.sh
+# shellcheck source=tests/jobs.sh
+source tests/jobs.sh
 
 quick_projects=(Tidy.Tests Shared.Tests Actors.Tests ActorKit.Tests Simulation LoadTest.Tests Remote.Tests
   Calendars.Tests Frontend.Tests Deployment)
@@ -178,25 +180,18 @@ lower_priority() {
   export TIME_LIMIT=4800 MAILCLUSTER_TEST_LIMIT=${MAILCLUSTER_TEST_LIMIT:-1200}
 }
 
-# prepare GROUP COMMAND: builds the programs that GROUP tests, if this run includes it, and then creates GROUP.built.
+# prepare GROUP COMMAND: builds the programs that GROUP tests, if this run includes it.
 prepare() {
-  local code=0
   lower_priority 5
-  { ! contains "$1" "${suites[@]}" || "$2"; } >"TestResults/$1.build.log" 2>&1 || code=$?
-  touch "TestResults/$1.built"
-  return $code
+  { ! contains "$1" "${suites[@]}" || "$2"; } >"TestResults/$1.build.log" 2>&1
 }
 
 # Installing mostly waits for the network and the disk, so it runs beside the builds.
-rm -f TestResults/{upgrades,packages}.built
-tests/install-tools.sh "${suites[@]}" &
-installing=$!
-prepare upgrades tests/Integration/build-old.sh &
-old_job=$!
+start_job install tests/install-tools.sh "${suites[@]}"
+start_job build-upgrades prepare upgrades tests/Integration/build-old.sh
 [ -z "$build" ] || build_tests || { wait; failed=1; echo "The build failed."; finish; }
-prepare packages ./package.sh &
-packages_job=$!
-wait "$installing" || { wait; failed=1; echo "The programs that the tests need were not installed."; finish; }
+start_job build-packages prepare packages ./package.sh
+wait_for_job install || { wait; failed=1; echo "The programs that the tests need were not installed."; finish; }
 [ -z "$coverage" ] || tests/coverage.sh prepare || { wait; failed=1; finish; }
 
 echo "== tests of the $MAILCLUSTER_TIER tier, after $SECONDS s"
@@ -232,13 +227,18 @@ run() {
   done
 }
 
-# wait_for JOB GROUP: waits for "prepare", and shows its output if it has failed.
-wait_for() {
-  if wait "$1"; then
-    grep 'is not tested' "TestResults/$2.build.log"
+run_untimed() {
+  lower_priority 5
+  run "${background[@]}"
+}
+
+# wait_for_build GROUP: waits for "prepare", and shows its output if it has failed.
+wait_for_build() {
+  if wait_for_job "build-$1"; then
+    grep 'is not tested' "TestResults/$1.build.log"
   else
     failed=$((failed + 1))
-    cat "TestResults/$2.build.log"
+    cat "TestResults/$1.build.log"
   fi
 }
 
@@ -247,21 +247,19 @@ work() {
   local name
   for name in "${queue[@]}"; do
     mkdir "TestResults/$name.taken" 2>/dev/null || continue
-    while contains "$name" upgrades packages && [ ! -e "TestResults/$name.built" ]; do sleep 1; done
+    while contains "$name" upgrades packages && ! job_has_ended "build-$name"; do sleep 1; done
     run "$name"
   done
 }
 
 # Many tests run one at a time and often wait, so two workers share the queue. The group "load" needs both cores.
-{ lower_priority 5; run "${background[@]}"; } &
-untimed_job=$!
-work &
-worker_job=$!
+start_job untimed run_untimed
+start_job worker work
 work
-wait "$worker_job" || failed=$((failed + 1))
-wait_for "$old_job" upgrades
-wait_for "$packages_job" packages
-wait "$untimed_job" || failed=$((failed + 1))
+wait_for_job worker || failed=$((failed + 1))
+wait_for_build upgrades
+wait_for_build packages
+wait_for_job untimed || failed=$((failed + 1))
 run "${last[@]}"
 [ -z "$coverage" ] || tests/coverage.sh report || failed=$((failed + 1))
 
