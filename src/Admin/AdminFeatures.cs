@@ -1,88 +1,97 @@
 using System.Text.Json.Serialization;
-using MailCluster.Admin.Activity;
-using MailCluster.Admin.Administrators;
-using MailCluster.Admin.Aliases;
-using MailCluster.Admin.AppPasswords;
-using MailCluster.Admin.Archive;
-using MailCluster.Admin.Audit;
-using MailCluster.Admin.AutoReplies;
-using MailCluster.Admin.Bodies;
-using MailCluster.Admin.Certificates;
-using MailCluster.Admin.Cluster;
-using MailCluster.Admin.Collections;
+using MailCluster.Admin.Access.Administrators;
+using MailCluster.Admin.Access.AppPasswords;
+using MailCluster.Admin.Access.Audit;
+using MailCluster.Admin.Access.MasterLogins;
+using MailCluster.Admin.Access.PasswordRules;
+using MailCluster.Admin.Access.Recovery;
+using MailCluster.Admin.Access.SealedPasswords;
+using MailCluster.Admin.Access.SecondFactors;
+using MailCluster.Admin.Access.Sessions;
+using MailCluster.Admin.Access.SingleSignOn;
+using MailCluster.Admin.Access.Tokens;
+using MailCluster.Admin.Access.WaysIn;
+using MailCluster.Admin.Accounts.Aliases;
+using MailCluster.Admin.Accounts.AutoReplies;
+using MailCluster.Admin.Accounts.FormerUsers;
+using MailCluster.Admin.Accounts.Forwarding;
+using MailCluster.Admin.Accounts.Languages;
+using MailCluster.Admin.Accounts.Ldap;
+using MailCluster.Admin.Accounts.Names;
+using MailCluster.Admin.Accounts.Onboarding;
+using MailCluster.Admin.Accounts.Provisioning;
+using MailCluster.Admin.Accounts.References;
+using MailCluster.Admin.Accounts.Renames;
+using MailCluster.Admin.Accounts.Search;
+using MailCluster.Admin.Accounts.Tenants;
+using MailCluster.Admin.Accounts.Users;
+using MailCluster.Admin.Calendars.Collections;
+using MailCluster.Admin.Calendars.Dav;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Containment;
-using MailCluster.Admin.Directories;
-using MailCluster.Admin.Discovery;
-using MailCluster.Admin.Dkim;
-using MailCluster.Admin.DnsRecords;
-using MailCluster.Admin.DomainClaims;
+using MailCluster.Admin.Diagnosis.Activity;
+using MailCluster.Admin.Diagnosis.MessageTrace;
+using MailCluster.Admin.Diagnosis.ProtocolLogging;
+using MailCluster.Admin.Diagnosis.Top;
 using MailCluster.Admin.Domains;
-using MailCluster.Admin.Expiry;
-using MailCluster.Admin.Exports;
-using MailCluster.Admin.Feedback;
-using MailCluster.Admin.FormerUsers;
-using MailCluster.Admin.Forwarding;
-using MailCluster.Admin.Groups;
-using MailCluster.Admin.Homes;
-using MailCluster.Admin.Inventories;
-using MailCluster.Admin.Jobs;
-using MailCluster.Admin.JunkControl;
-using MailCluster.Admin.Languages;
-using MailCluster.Admin.Learning;
-using MailCluster.Admin.Lifecycle;
+using MailCluster.Admin.Domains.Certificates;
+using MailCluster.Admin.Domains.ClientDiscovery;
+using MailCluster.Admin.Domains.DnsRecords;
+using MailCluster.Admin.Domains.DomainClaims;
+using MailCluster.Admin.Domains.HostedRouting;
+using MailCluster.Admin.Domains.RelayDomains;
+using MailCluster.Admin.Filters.JunkControl;
+using MailCluster.Admin.Filters.Learning;
+using MailCluster.Admin.Filters.Quarantine;
+using MailCluster.Admin.Filters.SenderLists;
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Mailboxes;
-using MailCluster.Admin.MasterLogins;
-using MailCluster.Admin.Moves;
-using MailCluster.Admin.Names;
-using MailCluster.Admin.Onboarding;
-using MailCluster.Admin.Passes;
-using MailCluster.Admin.PasswordRules;
-using MailCluster.Admin.Plans;
-using MailCluster.Admin.Pools;
-using MailCluster.Admin.Provisioning;
-using MailCluster.Admin.Quarantine;
-using MailCluster.Admin.Queue;
-using MailCluster.Admin.Quotas;
-using MailCluster.Admin.Recovery;
-using MailCluster.Admin.References;
-using MailCluster.Admin.Relays;
-using MailCluster.Admin.Reload;
-using MailCluster.Admin.Removed;
-using MailCluster.Admin.Renames;
-using MailCluster.Admin.Restores;
-using MailCluster.Admin.Routing;
-using MailCluster.Admin.Sealing;
-using MailCluster.Admin.Search;
-using MailCluster.Admin.SecondFactors;
-using MailCluster.Admin.SendAs;
-using MailCluster.Admin.SenderLists;
-using MailCluster.Admin.Sending;
-using MailCluster.Admin.Sessions;
-using MailCluster.Admin.SharedMailboxes;
-using MailCluster.Admin.Shares;
-using MailCluster.Admin.Sieve;
-using MailCluster.Admin.SingleSignOn;
-using MailCluster.Admin.Switches;
-using MailCluster.Admin.Tenants;
-using MailCluster.Admin.Tokens;
-using MailCluster.Admin.Top;
-using MailCluster.Admin.Trace;
-using MailCluster.Admin.Transcripts;
-using MailCluster.Admin.Upgrades;
-using MailCluster.Admin.Uploads;
-using MailCluster.Admin.Usage;
-using MailCluster.Admin.UserImports;
-using MailCluster.Admin.Users;
-using MailCluster.Admin.WaysIn;
-using MailCluster.Admin.Webhooks;
-using MailCluster.Storage.Backups;
-using MailCluster.Storage.Renames;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Certificates;
-using MailCluster.Storage.Stores.Sharing;
-using MailCluster.Storage.Stores.SingleSignOn;
-using MailCluster.Storage.Stores.Webhooks;
+using MailCluster.Admin.Mailboxes.Archive;
+using MailCluster.Admin.Mailboxes.ColdMail;
+using MailCluster.Admin.Mailboxes.ObjectStorage;
+using MailCluster.Admin.Mailboxes.Removed;
+using MailCluster.Admin.Maintenance.Cluster;
+using MailCluster.Admin.Maintenance.Jobs;
+using MailCluster.Admin.Maintenance.Reload;
+using MailCluster.Admin.Maintenance.Restores;
+using MailCluster.Admin.Maintenance.Upgrades;
+using MailCluster.Admin.Migration.Exports;
+using MailCluster.Admin.Migration.ImportPasses;
+using MailCluster.Admin.Migration.Inventories;
+using MailCluster.Admin.Migration.MailUploads;
+using MailCluster.Admin.Migration.Moves;
+using MailCluster.Admin.Migration.UserImports;
+using MailCluster.Admin.Outbound.Dkim;
+using MailCluster.Admin.Outbound.Feedback;
+using MailCluster.Admin.Outbound.Pools;
+using MailCluster.Admin.Outbound.Queue;
+using MailCluster.Admin.Outbound.SendAs;
+using MailCluster.Admin.Outbound.SendingLimits;
+using MailCluster.Admin.Outbound.Webhooks;
+using MailCluster.Admin.Sharing.Groups;
+using MailCluster.Admin.Sharing.SharedMailboxes;
+using MailCluster.Admin.Sharing.Shares;
+using MailCluster.Admin.Terms.Containment;
+using MailCluster.Admin.Terms.FolderExpiry;
+using MailCluster.Admin.Terms.Lifecycle;
+using MailCluster.Admin.Terms.Plans;
+using MailCluster.Admin.Terms.Quotas;
+using MailCluster.Admin.Terms.Switches;
+using MailCluster.Admin.Terms.Usage;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Access.SingleSignOn;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Accounts.References;
+using MailCluster.Storage.Stores.Accounts.Renames;
+using MailCluster.Storage.Stores.Calendars;
+using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Stores.Domains.Certificates;
+using MailCluster.Storage.Stores.Maintenance;
+using MailCluster.Storage.Stores.Migration;
+using MailCluster.Storage.Stores.Migration.Settings;
+using MailCluster.Storage.Stores.Outbound;
+using MailCluster.Storage.Stores.Outbound.Dkim;
+using MailCluster.Storage.Stores.Outbound.Webhooks;
+using MailCluster.Storage.Stores.Terms;
 
 namespace MailCluster.Admin;
 
@@ -101,7 +110,7 @@ internal static class AdminFeatures
     [
         new([typeof(TenantOperations)], TenantEndpoints.Map, () => TenantJson.Default, TenantCommand.AddTo),
         new([typeof(DomainOperations)], DomainEndpoints.Map, () => DomainJson.Default, DomainCommand.AddTo),
-        new([typeof(DomainClaimOperations), typeof(Storage.Stores.DomainClaimStore)], DomainClaimEndpoints.Map,
+        new([typeof(DomainClaimOperations), typeof(DomainClaimStore)], DomainClaimEndpoints.Map,
             () => DomainClaimJson.Default, DomainClaimCommand.AddTo),
         new([typeof(DomainRecordOperations), typeof(MxOperations)], DomainRecordEndpoints.Map,
             () => DomainRecordJson.Default, DomainRecordCommands.AddTo),
@@ -116,10 +125,10 @@ internal static class AdminFeatures
                 typeof(InvitationStore), typeof(CustomerStore), typeof(UserStore)], OnboardingEndpoints.Map,
             () => OnboardingJson.Default, OnboardingCommands.AddTo),
         new([typeof(NameOperations)], NameEndpoints.Map, () => NameJson.Default, NameCommand.AddTo),
-        new([typeof(LanguageOperations), typeof(Storage.Stores.LanguageStore)], LanguageEndpoints.Map,
+        new([typeof(LanguageOperations), typeof(LanguageStore)], LanguageEndpoints.Map,
             () => LanguageJson.Default, LanguageCommands.AddTo),
-        new([typeof(DkimOperations), typeof(DkimKeyring), typeof(Storage.Stores.DkimRotationStore),
-                typeof(Storage.Stores.DomainSettingStore)], DkimEndpoints.Map, () => DkimJson.Default, null),
+        new([typeof(DkimOperations), typeof(DkimKeyring), typeof(DkimRotationStore),
+                typeof(DomainSettingStore)], DkimEndpoints.Map, () => DkimJson.Default, null),
         new([typeof(ClientSettingsOperations), typeof(MtaStsOperations)], DiscoveryEndpoints.Map,
             () => DiscoveryJson.Default, DiscoveryCommands.AddTo),
         new([typeof(ReplyOperations)], ReplyEndpoints.Map, () => ReplyJson.Default, ReplyCommand.AddTo),
@@ -140,7 +149,7 @@ internal static class AdminFeatures
             () => FormerUserJson.Default, FormerUserCommands.AddTo),
         new([typeof(RenameOperations), typeof(RenameStore), typeof(DomainMove)], RenameEndpoints.Map,
             () => RenameJson.Default, RenameCommands.AddTo),
-        new([typeof(ReferenceOperations), typeof(Storage.References.ReferenceStore)], ReferenceEndpoints.Map,
+        new([typeof(ReferenceOperations), typeof(ReferenceStore)], ReferenceEndpoints.Map,
             () => ReferenceJson.Default, ReferenceCommand.AddTo),
         new([typeof(SwitchOperations), typeof(SwitchStore)], SwitchEndpoints.Map, () => SwitchJson.Default,
             SwitchCommand.AddTo),
@@ -160,10 +169,10 @@ internal static class AdminFeatures
             () => MasterLoginJson.Default, MasterLoginCommand.AddTo),
         new([typeof(SessionOperations)], SessionEndpoints.Map, () => SessionJson.Default, SessionCommand.AddTo),
         new([typeof(ExportOperations), typeof(ExportStore), typeof(SettingsImportOperations),
-                typeof(Storage.Transfers.SettingsStore)], ExportEndpoints.Map, () => ExportJson.Default,
+                typeof(SettingsStore)], ExportEndpoints.Map, () => ExportJson.Default,
             ExportCommand.AddTo),
         new([typeof(CollectionOperations), typeof(CollectionTransfers), typeof(CollectionRestore),
-                typeof(Storage.Collections.PublicationStore)], CollectionEndpoints.Map, () => CollectionJson.Default,
+                typeof(PublicationStore)], CollectionEndpoints.Map, () => CollectionJson.Default,
             CollectionCommands.AddTo),
         new([typeof(RestoreOperations), typeof(RestoreJobs), typeof(RestoreJobStore)], RestoreEndpoints.Map,
             () => RestoreJson.Default, RestoreCommand.AddTo),
@@ -195,7 +204,7 @@ internal static class AdminFeatures
         new([typeof(RelayOperations)], RelayEndpoints.Map, () => RelayJson.Default, RelayCommand.AddTo),
         new([typeof(MoveOperations)], MoveEndpoints.Map, () => MoveJson.Default, MoveCommand.AddTo),
         new([typeof(MovedSettingOperations), typeof(MovedCollectionOperations),
-                typeof(Storage.Transfers.MovedSettingStore)], MovedDataEndpoints.Map, () => MovedDataJson.Default,
+                typeof(MovedSettingStore)], MovedDataEndpoints.Map, () => MovedDataJson.Default,
             null),
         new([typeof(SendingOperations)], SendingEndpoints.Map, () => SendingJson.Default, SendingCommand.AddTo),
         new([typeof(PoolOperations), typeof(SourcePoolStore)], PoolEndpoints.Map, () => PoolJson.Default,
@@ -222,7 +231,7 @@ internal static class AdminFeatures
             WebhookCommand.AddTo),
         new([typeof(ProviderOperations), typeof(LoginProviderStore), typeof(SubjectStore)], ProviderEndpoints.Map,
             () => ProviderJson.Default, ProviderCommand.AddTo),
-        new([typeof(SecondFactorOperations), typeof(OwnFactorOperations), typeof(Storage.Stores.SecondFactorStore)],
+        new([typeof(SecondFactorOperations), typeof(OwnFactorOperations), typeof(SecondFactorStore)],
             SecondFactorEndpoints.Map, () => SecondFactorJson.Default, SecondFactorCommand.AddTo),
         new([typeof(RecoveryOperations), typeof(PasswordResets), typeof(MailedInvitations), typeof(LoginLinks),
                 typeof(LinkRules), typeof(AccountMail), typeof(RecoveryMetrics), typeof(RecoveryStore),

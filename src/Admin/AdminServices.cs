@@ -1,6 +1,8 @@
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts.References;
 
 namespace MailCluster.Admin;
 
@@ -22,7 +24,7 @@ internal static class AdminServices
             }
         }
 
-        services.AddSingleton<Storage.References.RuleRewriter>(Sieve.ConsoleScripts.Readdress);
+        services.AddSingleton<RuleRewriter>(ConsoleScripts.Readdress);
         services.AddSingleton(AdminToken.LoadOrMake(tokenFile));
         services.AddScoped<RequestCaller>();
         services.AddScoped(static provider => provider.GetRequiredService<RequestCaller>().Caller

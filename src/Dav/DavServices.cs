@@ -6,8 +6,8 @@ using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Calendars.Scheduling;
 using MailCluster.Intake;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Calendars;
 
 namespace MailCluster.Dav;
 

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sending;
-using MailCluster.Admin.Pools;
+using MailCluster.Admin.Outbound.Pools;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Edge;
 using MailCluster.Storage.Postgres.Cluster;

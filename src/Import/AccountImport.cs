@@ -1,5 +1,5 @@
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Passes;
+using MailCluster.Admin.Migration.ImportPasses;
 using MailCluster.Import.Acls;
 using MailCluster.Import.Passes;
 using MailCluster.Import.Recognition;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using MailCluster.Admin.Uploads;
+using MailCluster.Admin.Migration.MailUploads;
 
 namespace MailCluster.Import;
 

@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using System.Text.Json;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Migration.Exports;
 using MailCluster.Import.Users;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 
 namespace MailCluster.Import;
 

@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Migration.Exports;
 using MailCluster.Import.Acls;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes;

@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
-using MailCluster.Admin.Uploads;
+using MailCluster.Admin.Migration.MailUploads;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Mime;

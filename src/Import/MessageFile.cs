@@ -1,4 +1,4 @@
-using MailCluster.Admin.Uploads;
+using MailCluster.Admin.Migration.MailUploads;
 using MailCluster.Shared.Mime;
 
 namespace MailCluster.Import;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Sieve;
+using MailCluster.Admin.Filters.Sieve;
 
 namespace MailCluster.Import;
 

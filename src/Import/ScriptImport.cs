@@ -1,6 +1,6 @@
 using MailCluster.Actors.Sieve;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Sieve;
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Shared.Sieve;
 
 namespace MailCluster.Import;

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 using MailCluster.Actors.Delivery;
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.Access;
 using MailCluster.Actors.Storage;
 using MailCluster.Intake.Inspection;
 using MailCluster.Shared;

@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using MailCluster.Actors.Jobs;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
 namespace MailCluster.Intake;
 

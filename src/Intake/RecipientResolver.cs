@@ -1,8 +1,8 @@
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Intake.Inspection;
 using MailCluster.Intake.JunkControl;
 using MailCluster.Messages;

@@ -1,5 +1,6 @@
 using MailCluster.Actors;
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.Access;
+using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Actors.Storage;
 using MailCluster.Intake.Http;
 using MailCluster.Intake.JunkControl;

@@ -1,4 +1,4 @@
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Messages.Stored;
 using MailCluster.Shared;

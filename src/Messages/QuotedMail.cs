@@ -2,9 +2,9 @@ using System.Text;
 using System.Text.RegularExpressions;
 using MailCluster.Actors.Storage;
 using MailCluster.Messages.Reports;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Mime;
-using MailCluster.Shared.Tracing;
 using MimeKit;
 
 namespace MailCluster.Messages;

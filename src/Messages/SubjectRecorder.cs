@@ -5,8 +5,8 @@ using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Mime;
-using MailCluster.Shared.Tracing;
 
 namespace MailCluster.Messages;
 

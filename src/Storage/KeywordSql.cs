@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Stores.Mailboxes;
 
 namespace MailCluster.Storage;
 

@@ -1,6 +1,8 @@
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Mailboxes;
 using MailCluster.Storage.Sweeps;
 using Xunit;
 

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using MailCluster.Deployment.Documents;
 using MailCluster.Deployment.Helm;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Wiring;
 using Xunit;
 
 namespace MailCluster.Deployment;
@@ -29,7 +30,7 @@ public sealed class RecommendedSettingTests
         var options = (await Chart.RenderAsync("{}", [.. given.Select(one => $"--set={one.Groups[1]}")])).Options();
 
         AssertRecommended(options);
-        Assert.Equal(["mx.example.net"], Frontend.PublicServices.Of(options).Exchangers);
+        Assert.Equal(["mx.example.net"], PublicServices.Of(options).Exchangers);
     }
 
     [Fact]

@@ -1,5 +1,5 @@
-using MailCluster.Actors.Tracing;
-using MailCluster.Frontend.Tests.Feedback;
+using MailCluster.Actors.Diagnosis;
+using MailCluster.Frontend.Tests.Support;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests;

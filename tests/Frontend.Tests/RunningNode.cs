@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using MailCluster.Actors.Jobs;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Wiring;
 using MailCluster.NodeHost;
 using MailCluster.Testing;
 using Microsoft.Extensions.Configuration;

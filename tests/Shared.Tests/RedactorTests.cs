@@ -1,5 +1,5 @@
 using System.Text;
-using MailCluster.Shared.Transcripts;
+using MailCluster.Shared.Diagnosis.ProtocolLogging;
 using Xunit;
 
 namespace MailCluster.Shared.Tests;

@@ -1,6 +1,6 @@
 using MailCluster.Actors;
+using MailCluster.Actors.Mailboxes.Access;
 using MailCluster.Actors.Mailboxes.Folders;
-using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;

@@ -8,14 +8,14 @@ public sealed partial class VerificationTests
 {
     private static readonly string[] Verification =
     [
-        .. Repository.CodeUnder("src/Import/Verification/"), .. Repository.CodeUnder("src/Admin/Inventories/"),
-        "src/Storage/Stores/InventoryStore.cs",
+        .. Repository.CodeUnder("src/Import/Verification/"), .. Repository.CodeUnder("src/Admin/Migration/Inventories/"),
+        "src/Storage/Stores/Migration/InventoryStore.cs",
     ];
 
     private static readonly string[] Importer =
     [
-        .. Repository.CodeUnder("src/Import/").Except(Verification), .. Repository.CodeUnder("src/Admin/Passes/"),
-        .. Repository.CodeUnder("src/Admin/Uploads/"), "src/Storage/Stores/ImportMarkStore.cs",
+        .. Repository.CodeUnder("src/Import/").Except(Verification), .. Repository.CodeUnder("src/Admin/Migration/ImportPasses/"),
+        .. Repository.CodeUnder("src/Admin/Migration/MailUploads/"), "src/Storage/Stores/Migration/ImportMarkStore.cs",
     ];
 
     /// <summary>Connections, decompression and the rules for names. None of them decides which mail exists.</summary>

@@ -1,9 +1,9 @@
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
 
-namespace MailCluster.Actors.Profiles;
+namespace MailCluster.Actors.Accounts;
 
 /// <summary>Decides which sessions must be checked after some notices. It serves one pass, on one thread.</summary>
 internal sealed class ConcernedUsers

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 

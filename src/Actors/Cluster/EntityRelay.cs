@@ -2,10 +2,10 @@ using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using MailCluster.Actors.Cluster.Wire;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Shared.Cluster;
 using Microsoft.Extensions.Logging;
 

@@ -1,6 +1,6 @@
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Actors.Expiry;
+namespace MailCluster.Actors.ColdMail;
 
 /// <summary>The age at which mail is old, and for which a folder must be unused before its caches expire.</summary>
 /// <param name="Value">The setting Store.Objects.PackAfter. Zero turns expiry off.</param>

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Emails;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Actors.Expiry;
+namespace MailCluster.Actors.ColdMail;
 
 /// <summary>The two caches that expire separately. The numbers are stored.</summary>
 internal enum CacheKind

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using Google.Protobuf;
-using MailCluster.Actors.Collections;
+using MailCluster.Actors.Cluster.Wire;
 using StepAction = MailCluster.Actors.Cluster.Wire.CollectionStep.Types.Action;
 
-namespace MailCluster.Actors.Cluster.Wire;
+namespace MailCluster.Actors.Collections;
 
 /// <summary>Converts changes to collections, and their results, to and from collections.proto.</summary>
 internal static class CollectionWire

@@ -3,6 +3,7 @@ using System.Net;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Profiles;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Smtp;

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using Microsoft.Extensions.Logging;

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Text;

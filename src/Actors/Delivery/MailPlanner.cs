@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sending;

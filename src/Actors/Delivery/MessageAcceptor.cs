@@ -4,6 +4,7 @@ using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared.Accounts;

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;

@@ -9,6 +9,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;

@@ -1,8 +1,9 @@
 using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
 using MailCluster.Shared.Tracing;
 
-namespace MailCluster.Actors.Tracing;
+namespace MailCluster.Actors.Diagnosis;
 
 /// <summary>The names under which events are counted. They are stored, so they must not change.</summary>
 internal static class ActivityEvents

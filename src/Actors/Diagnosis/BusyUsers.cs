@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using MailCluster.Shared.Sasl;
 
-namespace MailCluster.Actors.Tracing;
+namespace MailCluster.Actors.Diagnosis;
 
 /// <summary>The commands of one user or tenant, and the time that they took.</summary>
 /// <param name="User">Null for a tenant.</param>

@@ -1,6 +1,6 @@
 using MailCluster.Actors.Storage;
 
-namespace MailCluster.Actors.Tracing;
+namespace MailCluster.Actors.Diagnosis;
 
 /// <summary>
 /// Runs a write one minute after the first change, so that all changes of that minute share it. No timer runs while

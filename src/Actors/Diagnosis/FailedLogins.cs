@@ -1,10 +1,12 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Diagnosis.MessageTrace;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
 using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging;
 
-namespace MailCluster.Actors.Tracing;
+namespace MailCluster.Actors.Diagnosis;
 
 /// <summary>
 /// Records the failed logins of all protocols in the trace and the log. People type passwords into the name field, so

@@ -1,9 +1,10 @@
 using System.Net;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 
-namespace MailCluster.Actors.Tracing;
+namespace MailCluster.Actors.Diagnosis;
 
 /// <summary>
 /// Records successful logins, so that users can see where their mailbox is used from. The logins of a minute are

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
 
-namespace MailCluster.Actors.Tracing;
+namespace MailCluster.Actors.Diagnosis;
 
 /// <summary>Says whose sessions a protocol log records, and for how long. All nodes get the same one.</summary>
 /// <param name="Subject">The address of the user, or the IP address of the client.</param>

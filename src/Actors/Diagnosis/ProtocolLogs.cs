@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace MailCluster.Actors.Tracing;
+namespace MailCluster.Actors.Diagnosis;
 
 /// <summary>The protocol logs of this node. They are only in memory, and end by themselves (decision 97).</summary>
 internal sealed class ProtocolLogs : IDisposable

@@ -1,6 +1,6 @@
 using MailCluster.Shared;
 
-namespace MailCluster.Actors.Tracing;
+namespace MailCluster.Actors.Diagnosis;
 
 internal readonly record struct SentCount(TenantId Tenant, DateOnly Day, long Recipients);
 

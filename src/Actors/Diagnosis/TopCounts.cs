@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using MailCluster.Actors.Storage;
 
-namespace MailCluster.Actors.Tracing;
+namespace MailCluster.Actors.Diagnosis;
 
 /// <summary>
 /// Counts names that remote clients choose. When it is full, it forgets the rarer half, so the counts of frequent names

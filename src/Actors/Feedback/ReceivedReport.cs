@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Feedback;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Limits;

@@ -1,10 +1,10 @@
-using MailCluster.Actors.Limits;
+using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Shared;
 using ConnectionVerdict = MailCluster.Actors.Cluster.Wire.ConnectionJudged.Types.Verdict;
 using Kind = MailCluster.Actors.Cluster.Wire.Body.KindOneofCase;
 using MessageVerdict = MailCluster.Actors.Cluster.Wire.MessageCounted.Types.Verdict;
 
-namespace MailCluster.Actors.Cluster.Wire;
+namespace MailCluster.Actors.Limits;
 
 /// <summary>Converts the messages of <see cref="SourceProtocol"/>. Both methods return null for any other.</summary>
 internal static class SourceWire

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Actors.Accounts;
+namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>The persons who have set up a script or a reply in another user's mailbox.</summary>
 /// <param name="State">The restrictions of all of them together.</param>

@@ -1,5 +1,5 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Profiles;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;

@@ -1,9 +1,9 @@
 using System.Runtime.Serialization;
-using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Mailboxes.Folders;
 using Kind = MailCluster.Actors.Cluster.Wire.Body.KindOneofCase;
 
-namespace MailCluster.Actors.Cluster.Wire;
+namespace MailCluster.Actors.Mailboxes;
 
 /// <summary>Converts the messages of <see cref="MailboxProtocol"/>. Both methods return null for any other.</summary>
 internal static class MailboxWire

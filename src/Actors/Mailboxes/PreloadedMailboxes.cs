@@ -1,5 +1,5 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;

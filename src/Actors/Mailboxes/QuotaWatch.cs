@@ -1,7 +1,6 @@
 using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Translations;
-using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Streams;
 using Akka.Streams.Dsl;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Runtime;
 using MailCluster.Shared;

@@ -1,7 +1,6 @@
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Webhooks;
 
 namespace MailCluster.Actors.Outbound;
 

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;

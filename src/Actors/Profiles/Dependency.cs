@@ -1,4 +1,3 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;

@@ -1,4 +1,4 @@
-namespace MailCluster.Actors.Accounts;
+namespace MailCluster.Actors.Runtime;
 
 /// <summary>
 /// A cache of at most <c>entriesMax</c> entries that expire. It has two generations. When the young one reaches half

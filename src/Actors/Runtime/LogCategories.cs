@@ -7,6 +7,7 @@ internal static class LogCategories
     [
         ("MailCluster.Admin.", "MailCluster.Frontend.Admin."),
         ("MailCluster.Cluster.", "MailCluster.Frontend.Cluster."),
+        ("MailCluster.Frontend.Edge.Diagnosis.", "MailCluster.Frontend.Edge.Insight."),
         ("MailCluster.Intake.JunkControl.", "MailCluster.Frontend.Edge.Policy."),
         ("MailCluster.Intake.MailIntake", "MailCluster.Frontend.Edge.EdgeServices"),
         ("MailCluster.Intake.SingleSignOn.", "MailCluster.Frontend.Admin."),

@@ -3,7 +3,7 @@ using Akka.Actor.Internal;
 using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Event;
-using MailCluster.Actors.Timing;
+using MailCluster.Actors.Diagnosis.Timing;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Runtime;

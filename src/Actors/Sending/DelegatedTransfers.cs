@@ -1,7 +1,7 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Runtime;
 using MailCluster.Shared.Cluster;
 using Microsoft.Extensions.Logging;
 using Kind = MailCluster.Actors.Cluster.Wire.TransferState.Types.Kind;

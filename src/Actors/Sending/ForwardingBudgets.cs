@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Sending;
 using Microsoft.Extensions.Logging;

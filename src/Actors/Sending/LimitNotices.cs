@@ -1,5 +1,5 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 
 namespace MailCluster.Actors.Sending;
 

@@ -1,5 +1,5 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Runtime;
 using MailCluster.Shared;
 using Microsoft.Extensions.Logging;
 

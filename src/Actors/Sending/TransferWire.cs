@@ -1,12 +1,12 @@
 using System.Net;
+using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Outbound;
-using MailCluster.Actors.Sending;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 using Kind = MailCluster.Actors.Cluster.Wire.TransferState.Types.Kind;
 
-namespace MailCluster.Actors.Cluster.Wire;
+namespace MailCluster.Actors.Sending;
 
 /// <summary>Converts a delegated transfer and its result to and from the messages of entities.proto.</summary>
 internal static class TransferWire

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Akka.Actor;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Limits;
-using MailCluster.Actors.Timing;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 

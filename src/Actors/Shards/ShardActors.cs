@@ -1,7 +1,7 @@
 using Akka.Actor;
 using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Runtime;
-using MailCluster.Actors.Timing;
 using MailCluster.Shared.Cluster;
 
 namespace MailCluster.Actors.Shards;

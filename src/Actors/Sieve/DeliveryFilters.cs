@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 using System.Text;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes;
-using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Smtp;
+using MailCluster.Shared.Text;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Sieve;

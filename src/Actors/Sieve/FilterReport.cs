@@ -1,4 +1,4 @@
-using MailCluster.Actors.Outbound.Reports;
+using MailCluster.Shared.Text;
 using MailCluster.Shared.Tracing;
 
 namespace MailCluster.Actors.Sieve;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;

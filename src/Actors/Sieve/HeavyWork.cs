@@ -1,4 +1,4 @@
-using MailCluster.Actors.Timing;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Shared;
 
 namespace MailCluster.Actors.Sieve;

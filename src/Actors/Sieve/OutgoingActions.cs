@@ -1,10 +1,11 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Sieve.Running;
+using MailCluster.Shared.Text;
 using MimeKit;
 
 namespace MailCluster.Actors.Sieve;

@@ -1,4 +1,3 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;

@@ -1,7 +1,6 @@
-using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Actors.Accounts;
+namespace MailCluster.Actors.Storage;
 
 /// <summary>
 /// An address normalized for comparison. The domain is folded by <see cref="DomainName.Fold"/>, and the local part is

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Timing;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 

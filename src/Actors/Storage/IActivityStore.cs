@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Shared;
 
 namespace MailCluster.Actors.Storage;
@@ -7,7 +8,7 @@ internal readonly record struct NamedCount(string Name, long Count);
 
 /// <summary>The counts of one node process for one hour.</summary>
 /// <param name="Run">A random number that the node chose at its start.</param>
-/// <param name="Events">Counts by the names in <see cref="Tracing.ActivityEvents"/>.</param>
+/// <param name="Events">Counts by the names in <see cref="ActivityEvents"/>.</param>
 /// <param name="Reasons">The most frequent reasons for a refusal.</param>
 /// <param name="Connections">The client addresses with the most connections.</param>
 /// <param name="Refusals">The client addresses with the most refusals and failed logins.</param>

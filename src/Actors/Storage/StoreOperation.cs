@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes;

@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound.Reports;
-using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Text;
 
-namespace MailCluster.Actors.Webhooks;
+namespace MailCluster.Actors.Storage;
 
 /// <summary>The kinds of event that a webhook can subscribe to. The numbers are stored.</summary>
 [Flags]

@@ -2,6 +2,7 @@ using System.Text;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Text;
 using MailCluster.Shared.Translations;
 using MimeKit;
 

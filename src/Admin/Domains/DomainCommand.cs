@@ -1,7 +1,7 @@
 using System.CommandLine;
+using MailCluster.Admin.Accounts.References;
+using MailCluster.Admin.Accounts.Tenants;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.References;
-using MailCluster.Admin.Tenants;
 using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Admin.Domains;

@@ -1,6 +1,6 @@
 using System.ComponentModel;
 using System.Text.Json.Serialization;
-using MailCluster.Admin.DomainClaims;
+using MailCluster.Admin.Domains.DomainClaims;
 
 namespace MailCluster.Frontend.Admin;
 

@@ -1,15 +1,16 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.DomainClaims;
+using MailCluster.Admin.Accounts.References;
+using MailCluster.Admin.Accounts.Tenants;
+using MailCluster.Admin.Domains.DomainClaims;
+using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.References;
-using MailCluster.Admin.Routing;
-using MailCluster.Admin.Tenants;
-using MailCluster.Admin.Usage;
+using MailCluster.Admin.Terms.Usage;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Terms;
 
 namespace MailCluster.Admin.Domains;
 

@@ -1,9 +1,9 @@
 using System.Globalization;
-using MailCluster.Admin.Aliases;
+using MailCluster.Admin.Accounts.Aliases;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.DnsRecords;
+using MailCluster.Admin.Domains.DnsRecords;
 using MailCluster.Admin.Mailboxes;
-using MailCluster.Admin.Users;
 using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Admin.Domains;

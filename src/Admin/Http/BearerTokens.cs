@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
 namespace MailCluster.Admin.Http;
 

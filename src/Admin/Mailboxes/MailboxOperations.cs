@@ -1,8 +1,8 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Quotas;
-using MailCluster.Admin.Users;
+using MailCluster.Admin.Terms.Quotas;
 using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Admin.Mailboxes;

@@ -5,6 +5,8 @@ using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 
 namespace MailCluster.Admin.Operations;
 

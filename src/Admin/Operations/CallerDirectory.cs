@@ -1,5 +1,5 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Lifecycle;
+using MailCluster.Admin.Terms.Lifecycle;
 
 namespace MailCluster.Admin.Operations;
 

@@ -1,6 +1,6 @@
 using MailCluster.Shared;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Operations;
 
 /// <summary>
 /// Limits the exports that one node runs at a time. A slow download holds its slot, so one tenant's users get only a

@@ -1,4 +1,4 @@
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;

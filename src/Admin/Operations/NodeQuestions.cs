@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Cluster;
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Admin.Nodes;
+namespace MailCluster.Admin.Operations;
 
 /// <summary>
 /// Answers one kind of question from this node's memory. Register it as a keyed singleton whose key is the kind. It is

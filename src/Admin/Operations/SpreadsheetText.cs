@@ -1,4 +1,4 @@
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Operations;
 
 /// <summary>
 /// Keeps a cell from being run as a formula. Addresses and tenant names may start with the characters that start one,

@@ -1,5 +1,5 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Collections;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Scheduling;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;

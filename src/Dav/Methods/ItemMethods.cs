@@ -1,6 +1,6 @@
 using System.Globalization;
 using MailCluster.Actors.Collections;
-using MailCluster.Actors.Timing;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Calendars.Cards;
 using MailCluster.Calendars.Scheduling;
 using MailCluster.Dav.Http;

@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 using MailCluster.Actors.Collections;
 using MailCluster.Calendars.Content;
 using MailCluster.Shared;
-using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Calendars;
 
 namespace MailCluster.Dav.Sources;
 

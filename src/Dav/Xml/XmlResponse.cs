@@ -1,6 +1,6 @@
 using System.Text;
 using System.Xml;
-using MailCluster.Actors.Timing;
+using MailCluster.Actors.Diagnosis.Timing;
 using Microsoft.AspNetCore.WebUtilities;
 
 namespace MailCluster.Dav.Xml;

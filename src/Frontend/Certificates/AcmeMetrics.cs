@@ -1,9 +1,9 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors;
 using MailCluster.Actors.Jobs;
-using MailCluster.Admin.Certificates;
+using MailCluster.Admin.Domains.Certificates;
 using MailCluster.Frontend.Observability;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Domains.Certificates;
 
 namespace MailCluster.Frontend.Certificates;
 

@@ -1,5 +1,5 @@
 using MailCluster.Remote.Acme;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Domains.Certificates;
 
 namespace MailCluster.Frontend.Certificates;
 

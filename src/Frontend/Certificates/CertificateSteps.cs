@@ -1,6 +1,6 @@
 using MailCluster.Remote.Acme;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Domains.Certificates;
 
 namespace MailCluster.Frontend.Certificates;
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Routing;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Domains.Certificates;
 
 namespace MailCluster.Frontend.Certificates;
 

@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using MailCluster.Remote.Acme;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Domains.Certificates;
 
 namespace MailCluster.Frontend.Certificates;
 

@@ -3,6 +3,7 @@ using MailCluster.Actors.Translations;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Frontend.Wiring;
 
 namespace MailCluster.Frontend.Commands;
 

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using MailCluster.Actors;
+using MailCluster.Admin.Accounts.Languages;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Http;
-using MailCluster.Admin.Languages;
-using MailCluster.Admin.Moves;
-using MailCluster.Admin.Upgrades;
+using MailCluster.Admin.Maintenance.Upgrades;
+using MailCluster.Admin.Migration.Moves;
 using MailCluster.Frontend.Commands.Doctor;
 using MailCluster.Frontend.Commands.Init;
 using MailCluster.Frontend.Commands.MasterKeys;

@@ -1,5 +1,5 @@
 using System.Net;
-using MailCluster.Admin.Administrators;
+using MailCluster.Admin.Access.Administrators;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Options;

@@ -1,5 +1,6 @@
 using System.Text;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Wiring;
 
 namespace MailCluster.Frontend.Commands;
 

@@ -6,6 +6,7 @@ using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Reload;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Frontend.WarmUp;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Remote.Certificates;
 using MailCluster.Storage;
 

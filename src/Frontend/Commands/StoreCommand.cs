@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
-using MailCluster.Admin.Bodies;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.Mailboxes.ObjectStorage;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage;
 using MailCluster.Storage.History;

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Users;
 using MailCluster.Conformance;
 using MailCluster.Shared.Text;
 

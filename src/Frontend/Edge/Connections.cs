@@ -1,6 +1,6 @@
-using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Shared;

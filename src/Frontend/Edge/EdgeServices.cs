@@ -1,16 +1,17 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.ColdMail;
 using MailCluster.Actors.Delivery;
-using MailCluster.Actors.Expiry;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.Access;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Observability;
@@ -18,7 +19,7 @@ using MailCluster.Frontend.Options;
 using MailCluster.Intake;
 using MailCluster.Messages;
 using MailCluster.Messages.Downgrading;
-using MailCluster.Storage.Stores.SingleSignOn;
+using MailCluster.Storage.Stores.Access.SingleSignOn;
 
 namespace MailCluster.Frontend.Edge;
 

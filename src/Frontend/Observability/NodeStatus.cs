@@ -3,6 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Options;
+using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Frontend.Observability;
@@ -13,7 +14,7 @@ namespace MailCluster.Frontend.Observability;
 internal sealed class NodeStatus(
     IMailStore store, ResourceWatch resources, OverloadGate overload, CertificateWatch certificates,
     ClusterNode? cluster = null, UnsentMailWatch? unsent = null, StoreEncryption? encryption = null,
-    Storage.Bodies.ObjectStoreState? objects = null, TrialRestore? trial = null)
+    ObjectStoreState? objects = null, TrialRestore? trial = null)
 {
     private volatile bool _isServing;
     private volatile bool _isDraining;

@@ -1,4 +1,4 @@
-using MailCluster.Admin.Audit;
+using MailCluster.Admin.Access.Audit;
 
 namespace MailCluster.Frontend.Options;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Remote.Milter;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 
 namespace MailCluster.Frontend.Options;
 

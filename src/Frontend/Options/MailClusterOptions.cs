@@ -3,8 +3,8 @@ using System.Globalization;
 using System.Net;
 using MailCluster.Actors.Feedback;
 using MailCluster.Actors.JunkControl;
-using MailCluster.Admin.Audit;
-using MailCluster.Admin.Upgrades;
+using MailCluster.Admin.Access.Audit;
+using MailCluster.Admin.Maintenance.Upgrades;
 using MailCluster.Remote.OpenId;
 using MailCluster.Remote.Webhooks;
 

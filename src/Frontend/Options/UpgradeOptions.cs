@@ -1,4 +1,4 @@
-using MailCluster.Admin.Upgrades;
+using MailCluster.Admin.Maintenance.Upgrades;
 
 namespace MailCluster.Frontend.Options;
 

@@ -1,6 +1,6 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Maintenance.Reload;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Reload;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Routing;
 using MailCluster.Shared.Sending;

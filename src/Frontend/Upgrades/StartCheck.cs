@@ -6,11 +6,13 @@ using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Remote.Certificates;
 using MailCluster.Storage;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts;
 using MailCluster.Storage.Upgrades;
 
 namespace MailCluster.Frontend.Upgrades;

@@ -7,7 +7,7 @@ using MailCluster.Frontend.Options;
 using MailCluster.Remote.Certificates;
 using MailCluster.Storage;
 using MailCluster.Storage.Backups;
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Offline;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Upgrades;

@@ -1,7 +1,8 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors.Cluster;
-using MailCluster.Admin.Upgrades;
+using MailCluster.Admin.Maintenance.Upgrades;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Upgrades;
 

@@ -7,6 +7,7 @@ using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Remote.Signing;
 
 namespace MailCluster.Frontend.WarmUp;

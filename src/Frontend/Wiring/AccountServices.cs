@@ -6,13 +6,14 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Routing;
+using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage.Lookups;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Domains;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers accounts and limits, and lists the caches that account lookups fill in a cluster.</summary>
 internal static class AccountServices

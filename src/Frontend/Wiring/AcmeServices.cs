@@ -5,10 +5,10 @@ using MailCluster.Frontend.Options;
 using MailCluster.Intake.Http;
 using MailCluster.Remote.Acme;
 using MailCluster.Remote.Dns;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Domains.Certificates;
 using RouteOptions = MailCluster.Remote.Routing.RouteOptions;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the services for ACME, if it is configured.</summary>
 internal static class AcmeServices

@@ -1,10 +1,10 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Options;
-using MailCluster.Storage.Bodies;
-using MailCluster.Storage.Packs;
+using MailCluster.Storage.ColdMail;
+using MailCluster.Storage.ObjectStorage;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Starts the object store and the sealing of bodies, if they are configured.</summary>
 internal static class BodyServices

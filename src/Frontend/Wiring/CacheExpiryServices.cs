@@ -1,10 +1,10 @@
-using MailCluster.Actors.Expiry;
+using MailCluster.Actors.ColdMail;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Options;
-using MailCluster.Storage.Expiry;
+using MailCluster.Storage.ColdMail.Caches;
 using MailCluster.Storage.Sqlite;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the expiry of the parsed headers and the full-text index of old mail.</summary>
 internal static class CacheExpiryServices

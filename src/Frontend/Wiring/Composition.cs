@@ -6,13 +6,13 @@ using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Admin;
-using MailCluster.Admin.Audit;
-using MailCluster.Admin.Dkim;
-using MailCluster.Admin.DnsRecords;
-using MailCluster.Admin.DomainClaims;
+using MailCluster.Admin.Access.Audit;
+using MailCluster.Admin.Domains.DnsRecords;
+using MailCluster.Admin.Domains.DomainClaims;
 using MailCluster.Admin.Http;
-using MailCluster.Admin.Lifecycle;
-using MailCluster.Admin.Usage;
+using MailCluster.Admin.Outbound.Dkim;
+using MailCluster.Admin.Terms.Lifecycle;
+using MailCluster.Admin.Terms.Usage;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Timers;
@@ -24,11 +24,13 @@ using MailCluster.Intake;
 using MailCluster.Shared;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Terms;
 using MailCluster.Storage.Upgrades;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>The composition root. It builds a node, starting with the store and ending with the listeners.</summary>
 internal static class Composition

@@ -1,13 +1,15 @@
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Actors.Translations;
 using MailCluster.Frontend.Options;
 using MailCluster.Intake.Http;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Diagnosis;
+using MailCluster.Storage.Stores.Terms;
 using MailCluster.Web.Hosting;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the web console, and the recorders whose figures it shows.</summary>
 internal static partial class ConsoleComposition

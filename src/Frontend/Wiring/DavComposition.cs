@@ -5,7 +5,7 @@ using MailCluster.Frontend.Sasl;
 using MailCluster.Intake.Http;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers CalDAV and CardDAV on the web listeners.</summary>
 internal static class DavComposition

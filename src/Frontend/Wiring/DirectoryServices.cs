@@ -1,9 +1,9 @@
 using MailCluster.Actors.Accounts;
-using MailCluster.Admin.Directories;
+using MailCluster.Admin.Accounts.Ldap;
 using MailCluster.Remote.Ldap;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the password check and the services for tenants' LDAP directories.</summary>
 internal static class DirectoryServices

@@ -1,9 +1,9 @@
 using MailCluster.Actors.Feedback;
-using MailCluster.Admin.Feedback;
+using MailCluster.Admin.Outbound.Feedback;
 using MailCluster.Intake.Inspection;
-using MailCluster.Storage.Stores.Feedback;
+using MailCluster.Storage.Stores.Outbound.Feedback;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the reading and sending of DMARC and TLS reports, and complaints.</summary>
 internal static class FeedbackServices

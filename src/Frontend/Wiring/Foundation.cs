@@ -3,7 +3,7 @@ using MailCluster.Actors.Runtime;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Logging and metrics, which all other services need. They are created first and disposed last.</summary>
 internal sealed class Foundation : IDisposable

@@ -1,13 +1,13 @@
 using Akka.Actor;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Runtime;
-using MailCluster.Actors.Tracing;
-using MailCluster.Admin.Nodes;
-using MailCluster.Admin.Top;
-using MailCluster.Admin.Transcripts;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Admin.Diagnosis.ProtocolLogging;
+using MailCluster.Admin.Diagnosis.Top;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Frontend.Edge.Web;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the timing of commands, the slow log, the counts of busy users and the protocol logs.</summary>
 internal static class InsightServices

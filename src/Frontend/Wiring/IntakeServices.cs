@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
@@ -12,9 +13,11 @@ using MailCluster.Intake.Inspection;
 using MailCluster.Messages;
 using MailCluster.Remote.Milter;
 using MailCluster.Remote.Origin;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Diagnosis;
+using MailCluster.Storage.Stores.Migration;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the four steps of accepting mail, and the message trace.</summary>
 internal static class IntakeServices

@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Web;
 using MailCluster.Frontend.Observability;
@@ -10,9 +10,9 @@ using MailCluster.Jmap;
 using MailCluster.Jmap.Push;
 using MailCluster.Jmap.Threads;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers JMAP on the web listeners.</summary>
 internal static class JmapComposition

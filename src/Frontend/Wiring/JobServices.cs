@@ -1,22 +1,23 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Cluster;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
-using MailCluster.Admin.Jobs;
-using MailCluster.Admin.Nodes;
+using MailCluster.Admin.Maintenance.Jobs;
+using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Remote.Smtp;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
-using MailCluster.Storage.Stores.SingleSignOn;
+using MailCluster.Storage.Stores.Access.SingleSignOn;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the job runner, and collects the jobs of all features for it.</summary>
 internal static class JobServices

@@ -1,11 +1,11 @@
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Learning;
+using MailCluster.Admin.Filters.Learning;
 using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Intake.JunkControl;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the lessons, the classifier and known correspondents.</summary>
 internal static class LearningServices

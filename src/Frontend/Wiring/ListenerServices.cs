@@ -3,7 +3,7 @@ using MailCluster.Cluster;
 using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Edge.Tls;
@@ -14,7 +14,7 @@ using MailCluster.Messages;
 using MailCluster.Remote.Certificates;
 using MailCluster.Storage.Postgres;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the mail listeners, with their certificates and overload control.</summary>
 internal static class ListenerServices

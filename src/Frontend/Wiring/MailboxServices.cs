@@ -1,18 +1,20 @@
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Mailboxes.Access;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Translations;
-using MailCluster.Admin.Collections;
+using MailCluster.Admin.Calendars.Collections;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Options;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Mailboxes;
 using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers mailboxes, quotas, sharing, IMAP metadata, the expiry of folders, and archives.</summary>
 internal static class MailboxServices

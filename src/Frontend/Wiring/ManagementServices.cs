@@ -1,14 +1,14 @@
-using MailCluster.Admin.Nodes;
-using MailCluster.Admin.Reload;
-using MailCluster.Admin.Renames;
-using MailCluster.Admin.Restores;
-using MailCluster.Admin.Sessions;
+using MailCluster.Admin.Access.Sessions;
+using MailCluster.Admin.Accounts.Renames;
+using MailCluster.Admin.Maintenance.Reload;
+using MailCluster.Admin.Maintenance.Restores;
+using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Reload;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Gives the admin operations what they need from the node's configuration and from its listeners.</summary>
 internal static class ManagementServices

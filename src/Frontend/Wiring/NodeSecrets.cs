@@ -1,10 +1,11 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Options;
+using MailCluster.Storage.SealedPasswords;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Sqlite;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Opens the store's secrets with the node's master key, and registers the services for them.</summary>
 internal static class NodeSecrets

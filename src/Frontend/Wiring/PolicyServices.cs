@@ -2,14 +2,14 @@ using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Sending;
-using MailCluster.Admin.Quarantine;
+using MailCluster.Admin.Filters.Quarantine;
 using MailCluster.Frontend.Options;
 using MailCluster.Intake.JunkControl;
 using MailCluster.Remote.BlockLists;
 using MailCluster.Remote.RelayDomains;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers DNS lists, greylisting, sender lists, the quarantine and relay domains.</summary>
 internal static class PolicyServices

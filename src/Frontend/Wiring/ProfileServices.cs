@@ -1,8 +1,9 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors.Profiles;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the cache of settings, and connects it to the notices of the store.</summary>
 internal static class ProfileServices

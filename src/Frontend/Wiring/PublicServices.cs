@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using System.Net;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Feedback;
-using MailCluster.Admin.Discovery;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Domains.ClientDiscovery;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Derives the host's public names and ports from its listeners and the Discovery section.</summary>
 internal static class PublicServices

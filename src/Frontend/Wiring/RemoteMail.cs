@@ -32,7 +32,7 @@ using ActorSystem = Akka.Actor.ActorSystem;
 using Route = MailCluster.Remote.Routing.Route;
 using RouteOptions = MailCluster.Remote.Routing.RouteOptions;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the services for outbound delivery: the queue, DNS, routing and the SMTP client.</summary>
 internal static class RemoteMail

@@ -3,9 +3,9 @@ using MailCluster.Actors.Collections;
 using MailCluster.Actors.Scheduling;
 using MailCluster.Calendars.Scheduling;
 using MailCluster.Intake;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the sending and receiving of invitations. Nothing here loads the calendar libraries.</summary>
 internal static class SchedulingServices

@@ -4,16 +4,16 @@ using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Nodes;
-using MailCluster.Admin.Pools;
+using MailCluster.Admin.Operations;
+using MailCluster.Admin.Outbound.Pools;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Signing;
 using MailCluster.Remote.Smtp;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Outbound;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the services for source pools, stored sending limits, send-as grants and ARC seals.</summary>
 internal static class SendingServices

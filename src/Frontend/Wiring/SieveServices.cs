@@ -1,8 +1,8 @@
 using MailCluster.Actors.Sieve;
 using MailCluster.Messages;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters.Sieve;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the stores of the Sieve scripts.</summary>
 internal static class SieveServices

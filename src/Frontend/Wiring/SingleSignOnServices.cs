@@ -1,12 +1,12 @@
-using MailCluster.Admin.Discovery;
-using MailCluster.Admin.Scim;
-using MailCluster.Admin.SingleSignOn;
+using MailCluster.Admin.Access.Scim;
+using MailCluster.Admin.Access.SingleSignOn;
+using MailCluster.Admin.Domains.ClientDiscovery;
 using MailCluster.Frontend.Options;
 using MailCluster.Intake.Http;
 using MailCluster.Intake.SingleSignOn;
-using MailCluster.Storage.Stores.SingleSignOn;
+using MailCluster.Storage.Stores.Access.SingleSignOn;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers logins through providers, and SCIM.</summary>
 internal static class SingleSignOnServices

@@ -1,7 +1,7 @@
-using MailCluster.Admin.Webhooks;
+using MailCluster.Admin.Outbound.Webhooks;
 using MailCluster.Remote.Webhooks;
 
-namespace MailCluster.Frontend;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the delivery of webhook events.</summary>
 internal static class WebhookServices

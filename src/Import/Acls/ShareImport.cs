@@ -1,6 +1,6 @@
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Passes;
-using MailCluster.Admin.Shares;
+using MailCluster.Admin.Migration.ImportPasses;
+using MailCluster.Admin.Sharing.Shares;
 using MailCluster.Import.Passes;
 using MailCluster.Shared.Sharing;
 using static System.FormattableString;

@@ -1,6 +1,6 @@
 using System.CommandLine;
+using MailCluster.Admin.Accounts.Onboarding;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Onboarding;
 using MailCluster.Storage;
 
 namespace MailCluster.Import.Commands;

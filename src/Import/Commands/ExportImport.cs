@@ -1,12 +1,12 @@
 using System.Text;
 using System.Text.Json;
+using MailCluster.Admin.Accounts.Tenants;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Domains;
-using MailCluster.Admin.Exports;
-using MailCluster.Admin.Moves;
-using MailCluster.Admin.Sieve;
-using MailCluster.Admin.Tenants;
-using MailCluster.Admin.UserImports;
+using MailCluster.Admin.Filters.Sieve;
+using MailCluster.Admin.Migration.Exports;
+using MailCluster.Admin.Migration.Moves;
+using MailCluster.Admin.Migration.UserImports;
 using MailCluster.Frontend.Admin;
 using MailCluster.Import.Moves;
 using MailCluster.Import.Users;

@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Text.Json;
 using MailCluster.Actors.Collections;
-using MailCluster.Admin.Collections;
+using MailCluster.Admin.Calendars.Collections;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Migration.Exports;
 using MailCluster.Calendars.Files;
 using MailCluster.Import.Users;
 using static System.FormattableString;

@@ -2,7 +2,7 @@ using System.CommandLine;
 using MailCluster.Actors.Collections;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Mailboxes;
-using MailCluster.Admin.SharedMailboxes;
+using MailCluster.Admin.Sharing.SharedMailboxes;
 using MailCluster.Import.Passes;
 using MailCluster.Shared.Mailboxes.Folders;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Migration.Exports;
 using MailCluster.Import.Users;
 
 namespace MailCluster.Import.Commands;

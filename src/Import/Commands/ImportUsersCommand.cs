@@ -2,12 +2,12 @@ using System.CommandLine;
 using System.Globalization;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
+using MailCluster.Admin.Access.PasswordRules;
+using MailCluster.Admin.Accounts.Tenants;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Http;
-using MailCluster.Admin.PasswordRules;
-using MailCluster.Admin.Plans;
-using MailCluster.Admin.Tenants;
-using MailCluster.Admin.UserImports;
+using MailCluster.Admin.Migration.UserImports;
+using MailCluster.Admin.Terms.Plans;
 using MailCluster.Frontend.Admin;
 using MailCluster.Import.Users;
 

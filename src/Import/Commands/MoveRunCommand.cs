@@ -1,6 +1,6 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Moves;
+using MailCluster.Admin.Migration.Moves;
 using MailCluster.Import.Moves;
 using MailCluster.Import.Passes;
 using static System.FormattableString;

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Migration.Exports;
 using MailCluster.Import.Imap;
 using MailCluster.Import.Moves;
 using MailCluster.Import.Users;

@@ -1,5 +1,5 @@
 using System.Text;
-using MailCluster.Admin.Uploads;
+using MailCluster.Admin.Migration.MailUploads;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailKit;
 

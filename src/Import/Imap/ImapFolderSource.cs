@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using MailCluster.Admin.Uploads;
+using MailCluster.Admin.Migration.MailUploads;
 using MailCluster.Import.Acls;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;

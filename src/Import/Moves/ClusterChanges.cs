@@ -1,12 +1,12 @@
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Moves;
-using MailCluster.Admin.Shares;
-using MailCluster.Admin.Users;
+using MailCluster.Admin.Migration.Moves;
+using MailCluster.Admin.Sharing.Shares;
 using MailCluster.Import.Acls;
 using MailCluster.Import.Users;
 using MailCluster.Shared.Sharing;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 
 namespace MailCluster.Import.Moves;
 

@@ -1,5 +1,5 @@
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Moves;
+using MailCluster.Admin.Migration.Moves;
 
 namespace MailCluster.Import.Moves;
 

@@ -1,6 +1,6 @@
+using MailCluster.Admin.Access.Sessions;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Moves;
-using MailCluster.Admin.Sessions;
+using MailCluster.Admin.Migration.Moves;
 
 namespace MailCluster.Import.Moves;
 

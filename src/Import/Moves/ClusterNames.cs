@@ -1,12 +1,12 @@
+using MailCluster.Admin.Accounts.Renames;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Domains;
-using MailCluster.Admin.Groups;
-using MailCluster.Admin.Moves;
-using MailCluster.Admin.Renames;
-using MailCluster.Admin.Users;
+using MailCluster.Admin.Migration.Moves;
+using MailCluster.Admin.Sharing.Groups;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 using static System.FormattableString;
 
 namespace MailCluster.Import.Moves;

@@ -1,8 +1,8 @@
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Exports;
-using MailCluster.Admin.Moves;
+using MailCluster.Admin.Migration.Exports;
+using MailCluster.Admin.Migration.Moves;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 
 namespace MailCluster.Import.Moves;
 

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Moves;
+using MailCluster.Admin.Migration.Moves;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 
 namespace MailCluster.Import.Moves;
 

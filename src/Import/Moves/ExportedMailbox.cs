@@ -1,6 +1,7 @@
 using System.Globalization;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Filters.Sieve;
+using MailCluster.Admin.Migration.Exports;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Text;
 
@@ -71,7 +72,7 @@ internal sealed class ExportedMailbox(string root, string address, string export
         var (name, domain) = at > 0 && user[0] != '.' && MailAddressText.DomainFault(user[(at + 1)..]) is null
             ? (user[..at], DomainName.Fold(user[(at + 1)..])) : throw new SourceFault($"{user} is not an address.");
         var mail = ExportNames.OfMailbox(name, domain);
-        return [mail, ExportNames.OfCollections(name, domain), Admin.Sieve.ScriptExport.OfUser(mail)];
+        return [mail, ExportNames.OfCollections(name, domain), ScriptExport.OfUser(mail)];
     }
 
     private static IEnumerable<FileInfo> Messages(string maildir) => !Directory.Exists(maildir) ? []

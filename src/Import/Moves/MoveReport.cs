@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
-using MailCluster.Admin.Moves;
+using MailCluster.Admin.Migration.Moves;
 using MailCluster.Import.Verification;
 using MailCluster.Shared.Mailboxes.Folders;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
-using MailCluster.Admin.Passes;
-using MailCluster.Admin.Uploads;
+using MailCluster.Admin.Migration.ImportPasses;
+using MailCluster.Admin.Migration.MailUploads;
 using static System.FormattableString;
 
 namespace MailCluster.Import.Passes;

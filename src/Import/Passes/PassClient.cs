@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization.Metadata;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Passes;
-using MailCluster.Admin.Uploads;
+using MailCluster.Admin.Migration.ImportPasses;
+using MailCluster.Admin.Migration.MailUploads;
 using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Import.Passes;

@@ -1,4 +1,4 @@
-using MailCluster.Admin.Passes;
+using MailCluster.Admin.Migration.ImportPasses;
 
 namespace MailCluster.Import.Passes;
 

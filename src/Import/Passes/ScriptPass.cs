@@ -1,5 +1,5 @@
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Sieve;
+using MailCluster.Admin.Filters.Sieve;
 
 namespace MailCluster.Import.Passes;
 

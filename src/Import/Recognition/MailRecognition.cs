@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using MailCluster.Admin.Passes;
+using MailCluster.Admin.Migration.ImportPasses;
 using MailCluster.Import.Imap;
 using MailCluster.Import.Passes;
 

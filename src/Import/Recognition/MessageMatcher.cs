@@ -1,5 +1,5 @@
-using MailCluster.Admin.Passes;
-using MailCluster.Admin.Uploads;
+using MailCluster.Admin.Migration.ImportPasses;
+using MailCluster.Admin.Migration.MailUploads;
 using MailCluster.Import.Passes;
 
 namespace MailCluster.Import.Recognition;

@@ -1,6 +1,6 @@
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.UserImports;
+using MailCluster.Admin.Migration.UserImports;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 

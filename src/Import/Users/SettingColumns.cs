@@ -1,4 +1,4 @@
-using MailCluster.Admin.Plans;
+using MailCluster.Admin.Terms.Plans;
 
 namespace MailCluster.Import.Users;
 

@@ -1,4 +1,4 @@
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Import.Users;

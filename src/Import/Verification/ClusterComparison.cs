@@ -1,9 +1,9 @@
 using MailCluster.Actors.Collections;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Moves;
+using MailCluster.Admin.Migration.Moves;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 
 namespace MailCluster.Import.Verification;
 

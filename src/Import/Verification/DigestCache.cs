@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using MailCluster.Admin.Inventories;
+using MailCluster.Admin.Migration.Inventories;
 
 namespace MailCluster.Import.Verification;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using MailCluster.Admin.Inventories;
+using MailCluster.Admin.Migration.Inventories;
 using MailCluster.Shared.Sieve;
 
 namespace MailCluster.Import.Verification;

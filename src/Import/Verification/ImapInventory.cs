@@ -1,4 +1,4 @@
-using MailCluster.Admin.Inventories;
+using MailCluster.Admin.Migration.Inventories;
 using MailCluster.Import.Imap;
 using MailKit;
 using MailKit.Net.Imap;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using MailCluster.Admin.Exports;
-using MailCluster.Admin.Inventories;
+using MailCluster.Admin.Migration.Exports;
+using MailCluster.Admin.Migration.Inventories;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 

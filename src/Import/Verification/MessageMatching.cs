@@ -1,4 +1,4 @@
-using MailCluster.Admin.Inventories;
+using MailCluster.Admin.Migration.Inventories;
 
 namespace MailCluster.Import.Verification;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net.Http.Json;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Inventories;
+using MailCluster.Admin.Migration.Inventories;
 
 namespace MailCluster.Import.Verification;
 

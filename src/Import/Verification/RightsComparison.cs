@@ -1,6 +1,6 @@
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Moves;
-using MailCluster.Admin.Shares;
+using MailCluster.Admin.Migration.Moves;
+using MailCluster.Admin.Sharing.Shares;
 using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Import.Verification;

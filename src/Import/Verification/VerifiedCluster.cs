@@ -1,6 +1,6 @@
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Moves;
-using MailCluster.Admin.Users;
+using MailCluster.Admin.Migration.Moves;
 
 namespace MailCluster.Import.Verification;
 

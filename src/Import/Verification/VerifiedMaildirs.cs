@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Domains;
-using MailCluster.Admin.Users;
 
 namespace MailCluster.Import.Verification;
 

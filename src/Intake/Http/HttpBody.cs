@@ -1,5 +1,5 @@
 using System.Buffers;
-using MailCluster.Actors.Timing;
+using MailCluster.Actors.Diagnosis.Timing;
 using Microsoft.AspNetCore.Http;
 
 namespace MailCluster.Intake.Http;

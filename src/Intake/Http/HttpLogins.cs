@@ -4,15 +4,15 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Unicode;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Diagnosis;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Limits;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
-using MailCluster.Actors.Tracing;
 using MailCluster.Intake.SingleSignOn;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
-using MailCluster.Storage.Stores.SingleSignOn;
+using MailCluster.Storage.Stores.Access.SingleSignOn;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 

@@ -4,9 +4,10 @@ using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Messages.Reports;
 using MailCluster.Shared;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Text;
 using MailCluster.Shared.Tracing;
-using MailCluster.Storage.Stores.Feedback;
+using MailCluster.Storage.Stores.Outbound.Feedback;
 
 namespace MailCluster.Intake.Inspection;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Intake.JunkControl;
 using MailCluster.Messages;
 using MailCluster.Remote.Dns;

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Feedback;
 using MailCluster.Actors.Jobs;
 using MailCluster.Remote.Feedback;
-using MailCluster.Storage.Stores.Feedback;
+using MailCluster.Storage.Stores.Outbound.Feedback;
 
 namespace MailCluster.Intake.Inspection;
 

@@ -4,7 +4,7 @@ using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Messages.Reports;
 using MailCluster.Remote.SenderChecks;
-using MailCluster.Storage.Stores.Feedback;
+using MailCluster.Storage.Stores.Outbound.Feedback;
 
 namespace MailCluster.Intake.Inspection;
 

@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
 using System.Text;
 using System.Text.RegularExpressions;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 
 namespace MailCluster.Intake.JunkControl;
 

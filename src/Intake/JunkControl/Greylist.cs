@@ -8,7 +8,7 @@ using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Smtp;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters;
 
 namespace MailCluster.Intake.JunkControl;
 

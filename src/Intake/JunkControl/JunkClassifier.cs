@@ -3,7 +3,7 @@ using MailCluster.Actors.Jobs;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Shared;
 using MailCluster.Shared.Learning;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 
 namespace MailCluster.Intake.JunkControl;
 

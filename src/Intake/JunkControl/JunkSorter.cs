@@ -12,7 +12,7 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters;
 
 namespace MailCluster.Intake.JunkControl;
 

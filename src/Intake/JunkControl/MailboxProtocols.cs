@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 
 namespace MailCluster.Intake.JunkControl;
 

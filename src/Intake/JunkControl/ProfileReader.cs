@@ -8,7 +8,7 @@ using MailCluster.Remote.Origin;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared;
 using MailCluster.Shared.Learning;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 using MimeKit.Cryptography;
 
 namespace MailCluster.Intake.JunkControl;

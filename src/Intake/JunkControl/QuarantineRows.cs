@@ -4,10 +4,11 @@ using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Tracing;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters;
 
 namespace MailCluster.Intake.JunkControl;
 

@@ -10,7 +10,7 @@ using MailCluster.Remote.RelayDomains;
 using MailCluster.Remote.Smtp;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters;
 
 namespace MailCluster.Intake.JunkControl;
 

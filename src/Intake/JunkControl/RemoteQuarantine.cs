@@ -1,7 +1,7 @@
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.Signing;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters;
 
 namespace MailCluster.Intake.JunkControl;
 

@@ -4,7 +4,7 @@ using MailCluster.Messages;
 using MailCluster.Remote.Origin;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 
 namespace MailCluster.Intake.JunkControl;
 

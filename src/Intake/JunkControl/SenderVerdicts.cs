@@ -1,9 +1,9 @@
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared;
 using MailCluster.Shared.Learning;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 
 namespace MailCluster.Intake.JunkControl;
 

@@ -2,10 +2,10 @@ using System.Collections.Concurrent;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
-using MailCluster.Shared.Tracing;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 
 namespace MailCluster.Intake.JunkControl;
 

@@ -4,10 +4,11 @@ using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Messages;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters;
 
 namespace MailCluster.Intake.JunkControl;
 

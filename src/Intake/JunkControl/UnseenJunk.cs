@@ -5,7 +5,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Learning;
 using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Smtp;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 
 namespace MailCluster.Intake.JunkControl;
 

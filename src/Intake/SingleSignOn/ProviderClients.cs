@@ -1,11 +1,12 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Profiles;
+using MailCluster.Actors.Runtime;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.OpenId;
 using MailCluster.Remote.Policy;
 using MailCluster.Remote.Routing;
 using MailCluster.Shared;
-using MailCluster.Storage.Stores.SingleSignOn;
+using MailCluster.Storage.Stores.Access.SingleSignOn;
 
 namespace MailCluster.Intake.SingleSignOn;
 

@@ -3,8 +3,8 @@ using MailCluster.Actors.Storage;
 using MailCluster.Remote.OpenId;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.SingleSignOn;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Access.SingleSignOn;
 
 namespace MailCluster.Intake.SingleSignOn;
 

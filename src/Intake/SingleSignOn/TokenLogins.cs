@@ -1,11 +1,12 @@
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Remote.OpenId;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Tokens;
-using MailCluster.Storage.Stores.SingleSignOn;
+using MailCluster.Storage.Stores.Access.SingleSignOn;
 
 namespace MailCluster.Intake.SingleSignOn;
 

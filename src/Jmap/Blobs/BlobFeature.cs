@@ -1,7 +1,7 @@
 using System.Text;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Http;
 using MailCluster.Shared;

@@ -1,10 +1,11 @@
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Uploads;
+using MailCluster.Admin.Migration.MailUploads;
 using MailCluster.Intake;
 using MailCluster.Jmap.Core;
 using MailCluster.Shared;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 namespace MailCluster.Jmap.Blobs;
 

@@ -3,6 +3,7 @@ using MailCluster.Jmap.Core;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 namespace MailCluster.Jmap.Blobs;
 

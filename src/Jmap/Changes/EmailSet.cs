@@ -1,5 +1,5 @@
 using System.Text;
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.Access;
 using MailCluster.Jmap.Blobs;
 using MailCluster.Jmap.Core;
 using MailCluster.Shared.Mailboxes.Emails;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.Access;
 using MailCluster.Jmap.Core;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Emails;

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.Access;
 using MailCluster.Actors.Storage;
 using MailCluster.Intake;
 using MailCluster.Jmap.Blobs;

@@ -1,3 +1,5 @@
+using MailCluster.Actors.Mailboxes.Access;
+using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Actors.Sharing;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;

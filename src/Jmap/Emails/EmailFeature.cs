@@ -1,4 +1,4 @@
-using MailCluster.Actors.Expiry;
+using MailCluster.Actors.ColdMail;
 using MailCluster.Jmap.Blobs;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Mailboxes;

@@ -1,6 +1,6 @@
 using System.Text.Json;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Intake.Http;
 using MailCluster.Jmap.Core;
 

@@ -1,4 +1,5 @@
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.Access;
+using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Actors.Storage;
 using MailCluster.Jmap.Core;
 using MailCluster.Shared;

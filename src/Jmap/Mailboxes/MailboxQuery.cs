@@ -1,4 +1,4 @@
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.Access;
 using MailCluster.Jmap.Core;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Emails;

@@ -1,13 +1,13 @@
 using System.Security.Cryptography;
 using System.Text;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Diagnosis.Timing;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Http;
 using MailCluster.Shared;
 using MailCluster.Shared.Sasl;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 namespace MailCluster.Jmap.Push;
 

@@ -1,6 +1,9 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Mailboxes.Access;
 using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;

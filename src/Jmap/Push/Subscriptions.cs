@@ -7,6 +7,7 @@ using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 namespace MailCluster.Jmap.Push;
 

@@ -1,5 +1,6 @@
-using MailCluster.Actors.Expiry;
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.ColdMail;
+using MailCluster.Actors.Mailboxes.Access;
+using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Jmap.Emails;
 using MailCluster.Messages;
 using MailCluster.Shared;

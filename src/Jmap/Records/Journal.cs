@@ -5,7 +5,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Jmap.Core;
 using MailCluster.Shared;
 using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Jmap;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 namespace MailCluster.Jmap.Records;
 

@@ -1,5 +1,5 @@
 using MailCluster.Jmap.Core;
-using MailCluster.Storage.Stores.Jmap;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 namespace MailCluster.Jmap.Records;
 

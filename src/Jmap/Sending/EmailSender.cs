@@ -14,7 +14,7 @@ using MailCluster.Shared.Mime;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Smtp.Grammar;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
 namespace MailCluster.Jmap.Sending;
 

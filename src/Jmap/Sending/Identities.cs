@@ -1,4 +1,4 @@
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
@@ -8,7 +8,7 @@ using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Jmap;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 namespace MailCluster.Jmap.Sending;
 

@@ -4,8 +4,8 @@ using MailCluster.Actors.Storage;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Records;
 using MailCluster.Shared.Sharing;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Jmap;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 namespace MailCluster.Jmap.Sending;
 

@@ -7,7 +7,7 @@ using MailCluster.Jmap.Mailboxes;
 using MailCluster.Jmap.Records;
 using MailCluster.Shared.Sharing;
 using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Jmap;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 namespace MailCluster.Jmap.Sending;
 

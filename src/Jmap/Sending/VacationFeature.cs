@@ -1,7 +1,7 @@
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Translations;
-using MailCluster.Admin.AutoReplies;
+using MailCluster.Admin.Accounts.AutoReplies;
 using MailCluster.Admin.Operations;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Records;

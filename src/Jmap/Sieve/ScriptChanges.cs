@@ -8,8 +8,8 @@ using MailCluster.Jmap.Records;
 using MailCluster.Shared.ManageSieve;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sharing;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Jmap;
+using MailCluster.Storage.Stores.Filters.Sieve;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 namespace MailCluster.Jmap.Sieve;
 

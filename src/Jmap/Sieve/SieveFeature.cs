@@ -7,7 +7,8 @@ using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Sieve;
 using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Jmap;
+using MailCluster.Storage.Stores.Filters.Sieve;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 namespace MailCluster.Jmap.Sieve;
 

@@ -1,4 +1,4 @@
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Actors.Storage;
 using MailCluster.Messages;
 using MailCluster.Shared;

@@ -3,8 +3,8 @@ using System.Text;
 using System.Text.RegularExpressions;
 using MailCluster.Actors.Feedback;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailCluster.Shared.Tracing;
 using MimeKit;
 
 namespace MailCluster.Messages.Reports;

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using DnsClient;
 using DnsClient.Protocol;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 
 namespace MailCluster.Remote.Dns;
 

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Routing;
 using MailCluster.Shared.Text;

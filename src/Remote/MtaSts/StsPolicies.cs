@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.Dns;
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.JunkControl;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
 using Microsoft.Extensions.Logging;

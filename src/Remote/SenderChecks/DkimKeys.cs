@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Origin;
 using Org.BouncyCastle.Math.EC.Rfc8032;

@@ -1,4 +1,4 @@
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 
 namespace MailCluster.Remote.Signing;
 

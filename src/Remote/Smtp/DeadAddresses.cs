@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 
 namespace MailCluster.Remote.Smtp;
 

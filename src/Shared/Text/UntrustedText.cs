@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace MailCluster.Actors.Outbound.Reports;
+namespace MailCluster.Shared.Text;
 
 /// <summary>
 /// Sanitizes untrusted text, such as remote replies, addresses and subjects, so that it is safe in headers and message

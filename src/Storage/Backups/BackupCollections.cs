@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using MailCluster.Actors.Collections;
 using MailCluster.Shared;
-using MailCluster.Storage.Collections;
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Offline;
+using MailCluster.Storage.Stores.Calendars;
 
 namespace MailCluster.Storage.Backups;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Serialization;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 
 namespace MailCluster.Storage.Backups;
 

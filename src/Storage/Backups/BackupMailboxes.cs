@@ -4,11 +4,11 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailCluster.Storage.Bodies;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.ObjectStorage;
+using MailCluster.Storage.Offline;
 using MailCluster.Storage.Sqlite;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 
 namespace MailCluster.Storage.Backups;
 

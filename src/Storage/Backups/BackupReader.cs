@@ -4,9 +4,10 @@ using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Offline;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration;
+using MailCluster.Storage.Stores.Migration.Settings;
 
 namespace MailCluster.Storage.Backups;
 

@@ -1,4 +1,4 @@
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Offline;
 
 namespace MailCluster.Storage.Backups;
 

@@ -6,7 +6,9 @@ using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Migration;
+using MailCluster.Storage.Stores.Migration.Settings;
 
 namespace MailCluster.Storage.Backups;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using MailCluster.Actors.Sieve;
+using MailCluster.Storage.Stores.Filters.Sieve;
 
 namespace MailCluster.Storage.Backups;
 

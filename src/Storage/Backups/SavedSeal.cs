@@ -2,8 +2,8 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
-using MailCluster.Storage.Bodies;
-using MailCluster.Storage.Packs;
+using MailCluster.Storage.ColdMail;
+using MailCluster.Storage.ObjectStorage;
 
 namespace MailCluster.Storage.Backups;
 

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Migration;
 
 namespace MailCluster.Storage.Backups;
 

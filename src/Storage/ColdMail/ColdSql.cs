@@ -1,6 +1,6 @@
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.ColdMail;
 
 internal static class ColdSql
 {

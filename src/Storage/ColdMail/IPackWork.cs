@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <summary>A mailbox to pack, or a pack to rewrite.</summary>
 internal readonly record struct PackTask(long Id, long Mailbox);

@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 using Microsoft.Extensions.Logging;
 
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <summary>The result of writing one pack.</summary>
 /// <param name="Bodies">The number of bodies that were switched to it.</param>

@@ -1,9 +1,9 @@
 using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <summary>
 /// Checks the packed bodies, with one request for each pack and for each object of a large body. Like

@@ -1,6 +1,6 @@
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <summary>
 /// The transactions that put bodies into packs and take them out (decision 99). A pack gets all its bodies in the

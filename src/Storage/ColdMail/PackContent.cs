@@ -2,9 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <summary>A body in a pack that is not committed yet.</summary>
 /// <param name="Header">What the body's row keeps.</param>

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <summary>Reads packs from the object store into memory, without using any cache.</summary>
 internal static class PackDownloads

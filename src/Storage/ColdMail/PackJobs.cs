@@ -4,9 +4,9 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <summary>
 /// The jobs that pack cold mail and rewrite sparse packs. Each node works for the mailboxes that it owns. Rewriting

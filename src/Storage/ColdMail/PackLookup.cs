@@ -1,6 +1,6 @@
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <summary>Tells readers which bodies are packed, without a request to the object store.</summary>
 internal static class PackLookup

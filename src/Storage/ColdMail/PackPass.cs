@@ -1,6 +1,6 @@
 using MailCluster.Actors.Jobs;
 
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <param name="Position">The id that the running pass has reached, or null between two passes.</param>
 /// <param name="Completed">When a pass last ended with nothing left to do.</param>

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <summary>The range of a pack that holds frame 0 of a body.</summary>
 /// <param name="PackOctets">The size of the whole pack.</param>

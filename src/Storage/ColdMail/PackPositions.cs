@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <summary>The messages of a mailbox up to the number are packed.</summary>
 internal sealed record PackPosition(long Round, long Number);

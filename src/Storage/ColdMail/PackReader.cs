@@ -1,10 +1,9 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <summary>
 /// Opens packed bodies with few requests. One body takes one request for its range. When several bodies of a pack are

@@ -1,9 +1,9 @@
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 using Microsoft.Extensions.Logging;
 
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <summary>
 /// Replaces a pack of which less than half is in use. Its small and sparse neighbours join it, so that a mailbox keeps

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <summary>A row of the table "pack".</summary>
 /// <param name="Mailbox">The mailbox for which the pack was written. It may no longer exist.</param>

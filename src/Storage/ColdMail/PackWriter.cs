@@ -1,8 +1,8 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 
-namespace MailCluster.Storage.Packs;
+namespace MailCluster.Storage.ColdMail;
 
 /// <param name="Id">It is drawn from the ids of bodies, and ends the name.</param>
 internal readonly record struct PackName(long Id, string Name);

@@ -1,5 +1,6 @@
-using MailCluster.Storage.References;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts.References;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
 using static MailCluster.Storage.Declarations.DeclaredTable;
 

@@ -1,7 +1,7 @@
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailCluster.Storage.References;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Accounts.References;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
 using static MailCluster.Storage.Declarations.DeclaredTable;
 

@@ -1,4 +1,4 @@
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 
 namespace MailCluster.Storage.Declarations;
 

@@ -1,7 +1,10 @@
 using System.Globalization;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.References;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Accounts.References;
+using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Stores.Outbound.Dkim;
+using MailCluster.Storage.Stores.Terms;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
 using static MailCluster.Storage.Declarations.DeclaredTable;
 

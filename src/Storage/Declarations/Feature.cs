@@ -1,4 +1,4 @@
-using MailCluster.Storage.References;
+using MailCluster.Storage.Stores.Accounts.References;
 
 namespace MailCluster.Storage.Declarations;
 

@@ -1,7 +1,9 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Sending;
-using MailCluster.Storage.References;
-using MailCluster.Storage.Stores.Jmap;
+using MailCluster.Storage.Stores.Accounts.References;
+using MailCluster.Storage.Stores.Filters;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
+using MailCluster.Storage.Stores.Outbound;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
 using static MailCluster.Storage.Declarations.DeclaredTable;
 

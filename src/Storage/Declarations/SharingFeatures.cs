@@ -1,7 +1,7 @@
 using MailCluster.Shared.Sharing;
-using MailCluster.Storage.References;
+using MailCluster.Storage.Stores.Accounts.References;
+using MailCluster.Storage.Stores.Migration.Settings;
 using MailCluster.Storage.Stores.Sharing;
-using MailCluster.Storage.Transfers;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
 using static MailCluster.Storage.Declarations.DeclaredTable;
 

@@ -1,3 +1,5 @@
+using MailCluster.Storage.Stores.Accounts;
+
 namespace MailCluster.Storage.History;
 
 /// <summary>

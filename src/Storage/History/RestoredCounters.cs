@@ -1,4 +1,4 @@
-using MailCluster.Storage.Collections;
+using MailCluster.Storage.Stores.Calendars;
 
 namespace MailCluster.Storage.History;
 

@@ -3,6 +3,7 @@ using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores.Accounts;
 
 namespace MailCluster.Storage.Lookups;
 

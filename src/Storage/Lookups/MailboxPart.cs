@@ -2,6 +2,7 @@ using System.Globalization;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Stores.Mailboxes;
 
 namespace MailCluster.Storage.Lookups;
 

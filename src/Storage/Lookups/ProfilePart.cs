@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Profiles;
+using MailCluster.Storage.Stores.Accounts;
 
 namespace MailCluster.Storage.Lookups;
 

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Mailboxes;
+using MailCluster.Storage.Stores.Terms;
 
 namespace MailCluster.Storage.Lookups;
 

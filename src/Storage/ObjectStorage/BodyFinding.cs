@@ -1,6 +1,6 @@
 using MailCluster.Actors.Storage;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>A body that could not be moved or did not pass the audit.</summary>
 /// <param name="Mailboxes">Some of the users who have the message.</param>

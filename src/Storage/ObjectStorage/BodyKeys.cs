@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using MailCluster.Objects;
 using MailCluster.Storage.Secrets;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>
 /// Wraps the keys of bodies with the store's data key. Rotating the master key wraps only the data key again, so it

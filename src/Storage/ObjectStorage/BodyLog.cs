@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 internal static partial class BodyLog
 {

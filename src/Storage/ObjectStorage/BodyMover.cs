@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>
 /// Rewrites committed bodies in another form while they are in use. A body keeps its id, so no message changes. The

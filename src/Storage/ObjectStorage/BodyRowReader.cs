@@ -1,11 +1,11 @@
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 using MailCluster.Shared;
-using MailCluster.Storage.Packs;
+using MailCluster.Storage.ColdMail;
 using Microsoft.Extensions.Logging;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>
 /// Reads bodies in any form, with one query for a small one. A body can change its form between two queries, so a read

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Packs;
+using MailCluster.Storage.ColdMail;
 using MailCluster.Storage.Sqlite;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <param name="HeadOctets">The size of the whole head.</param>
 /// <param name="Head">The descriptor of a sealed body, or the requested part of a plain head.</param>

@@ -5,7 +5,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 using Microsoft.Extensions.Logging;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <param name="Objects">Null if the node has no object store.</param>
 /// <param name="SealsAll">The value of Store.SealBodies.</param>

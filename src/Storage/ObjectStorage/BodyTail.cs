@@ -1,4 +1,6 @@
-namespace MailCluster.Storage.Bodies;
+using MailCluster.Storage.Stores.Accounts;
+
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>
 /// Where the body of a local copy continues after its head (decision 62). A row has a tail if it has no chunks and is

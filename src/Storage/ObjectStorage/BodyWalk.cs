@@ -1,6 +1,7 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.ColdMail;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <param name="Next">The id after which the next step continues, or null at the end.</param>
 /// <param name="Position">How far the walk has come, from 0 to 1.</param>
@@ -29,7 +30,7 @@ internal sealed class BodyWalk(BodyStorage storage, TimeProvider time)
             after, octetsPerSecond, body => storage.Mover.NeedsMove(body, toObjects),
             body => storage.Mover.MoveAsync(body, toObjects, stop), stop);
 
-    /// <summary>Leaves the packed bodies to <see cref="Packs.PackAudit"/>.</summary>
+    /// <summary>Leaves the packed bodies to <see cref="PackAudit"/>.</summary>
     /// <param name="isQuick">Only compares the sizes of objects, without reading them.</param>
     public Task<WalkStep> AuditAsync(bool isQuick, long after, long octetsPerSecond, CancellationToken stop) =>
         StepAsync(

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>The object that says which database may write to a bucket and delete from it.</summary>
 /// <param name="Store">The first history id, which a store and all its copies share.</param>

@@ -2,9 +2,9 @@ using System.Buffers;
 using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
-using MailCluster.Storage.Packs;
+using MailCluster.Storage.ColdMail;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>
 /// Reads sealed bodies from the database, the disk cache or the object store. An object that fits into the cache is

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>The frames of a body in a temporary file, and their descriptor.</summary>
 internal sealed class SealedFile(long body, byte[] descriptor, FileStream frames) : IDisposable

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>Seals the bodies without chunks for the store writer, if Store.SealBodies is on.</summary>
 internal sealed class InlineSealer

@@ -5,7 +5,7 @@ using MailCluster.Objects;
 using MailCluster.Shared;
 using Microsoft.Extensions.Logging;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>
 /// Collects the chunks of each arriving body in an unnamed local file, and seals the body when its head is final. If

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>Finds orphaned objects, and deletes released ones once no backup can need them.</summary>
 /// <param name="retention">The age of the oldest backup that may be restored.</param>

@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 using Microsoft.Extensions.Logging;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>
 /// Whether this node writes to the object store. After one failed write it stops until a check succeeds, so that

@@ -1,6 +1,6 @@
 using MailCluster.Actors.Storage;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>A request for a range holds a buffer while it waits, so only a limited number run at once (I8).</summary>
 internal static class RangeRequests

@@ -1,7 +1,8 @@
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
+using MailCluster.Storage.Stores.Accounts;
 using MailCluster.Storage.Sweeps;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>
 /// Keeps the sweeper from deleting a body that is still being read. A reader does not say when it has finished, so each

@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>Stores how far an unfinished move or audit has come, so that any node can continue it.</summary>
 internal sealed class SavedWalks(ISqlEngine engine, TimeProvider time)

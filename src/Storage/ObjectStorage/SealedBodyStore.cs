@@ -1,11 +1,11 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.Packs;
+using MailCluster.Storage.ColdMail;
 using MailCluster.Storage.Secrets;
 using Microsoft.Extensions.Logging;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>An engine's own body store has found a sealed row, which it cannot read.</summary>
 internal sealed class SealedRowException() : Exception("The body is sealed.");

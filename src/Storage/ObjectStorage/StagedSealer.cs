@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 using Microsoft.Extensions.Logging;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>A body that has arrived completely, as its commit will describe it.</summary>
 internal sealed record StagedBody(long Id, long Octets, int Chunks, long ChunkOctets);

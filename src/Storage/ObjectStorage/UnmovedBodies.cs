@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace MailCluster.Storage.Bodies;
+namespace MailCluster.Storage.ObjectStorage;
 
 /// <summary>The queue of bodies that could not be stored in their configured form.</summary>
 internal sealed class UnmovedBodies(ISqlEngine engine, TimeProvider time)

@@ -2,7 +2,7 @@ using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace MailCluster.Storage.Secrets;
+namespace MailCluster.Storage.Offline;
 
 /// <summary>
 /// Runs one directory transaction for a command, without starting a node. It does not migrate the schema. A SQLite

@@ -2,7 +2,7 @@ using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Upgrades;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace MailCluster.Storage.Inspection;
+namespace MailCluster.Storage.Offline;
 
 internal sealed class PostgresInspection : StoreInspection
 {

@@ -4,7 +4,7 @@ using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Upgrades;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace MailCluster.Storage.Inspection;
+namespace MailCluster.Storage.Offline;
 
 internal sealed class SqliteInspection : StoreInspection
 {

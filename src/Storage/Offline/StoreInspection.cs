@@ -2,9 +2,11 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Outbound;
+using MailCluster.Storage.Stores.Outbound.Dkim;
 using MailCluster.Storage.Upgrades;
 
-namespace MailCluster.Storage.Inspection;
+namespace MailCluster.Storage.Offline;
 
 /// <summary>
 /// A read-only view of a store, for diagnosis. It takes no lock and runs no migration, so it can be opened whether or

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Stores.Outbound;
 
 namespace MailCluster.Storage.Postgres;
 

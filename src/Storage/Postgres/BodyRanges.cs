@@ -1,6 +1,6 @@
 using System.Globalization;
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres;

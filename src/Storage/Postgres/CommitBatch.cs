@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 
 namespace MailCluster.Storage.Postgres;
 

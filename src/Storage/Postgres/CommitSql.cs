@@ -1,6 +1,6 @@
 using System.Globalization;
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Postgres.Cluster;
 using static MailCluster.Storage.Postgres.PostgresErrors;
 

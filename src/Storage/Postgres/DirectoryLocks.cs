@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores.Migration;
 
 namespace MailCluster.Storage.Postgres;
 

@@ -1,7 +1,8 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailCluster.Storage.Collections;
+using MailCluster.Storage.Stores.Calendars;
+using MailCluster.Storage.Stores.Mailboxes;
 using static MailCluster.Storage.Postgres.PostgresErrors;
 
 namespace MailCluster.Storage.Postgres;

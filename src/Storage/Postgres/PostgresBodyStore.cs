@@ -1,7 +1,7 @@
 using System.Globalization;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using MailCluster.Storage.Stores.Domains;
 using MailCluster.Storage.Upgrades;
 using Microsoft.Extensions.Logging;
 using Npgsql;

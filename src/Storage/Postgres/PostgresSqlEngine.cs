@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Access;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres;

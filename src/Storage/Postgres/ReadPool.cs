@@ -1,6 +1,6 @@
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Shared;
 using Npgsql;
 

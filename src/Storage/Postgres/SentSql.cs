@@ -1,3 +1,5 @@
+using MailCluster.Storage.Stores.Outbound;
+
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Cluster;
+using MailCluster.Storage.Stores.Outbound;
 
 namespace MailCluster.Storage.Postgres;
 

@@ -1,8 +1,9 @@
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Sqlite;
 
-namespace MailCluster.Storage.Secrets;
+namespace MailCluster.Storage.SealedPasswords;
 
 /// <summary>Whether a store's passwords are sealed. The numbers are stored.</summary>
 internal enum SealState

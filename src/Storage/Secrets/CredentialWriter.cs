@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.SealedPasswords;
 
 namespace MailCluster.Storage.Secrets;
 

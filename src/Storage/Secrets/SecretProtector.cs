@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.SealedPasswords;
 
 namespace MailCluster.Storage.Secrets;
 

@@ -1,6 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 
 namespace MailCluster.Storage.Sqlite;
 

@@ -1,5 +1,5 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Collections;
+using MailCluster.Storage.Stores.Calendars;
 
 namespace MailCluster.Storage.Sqlite;
 

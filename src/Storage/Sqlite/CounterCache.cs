@@ -1,3 +1,5 @@
+using MailCluster.Storage.Stores.Terms;
+
 namespace MailCluster.Storage.Sqlite;
 
 /// <summary>

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Stores.Mailboxes;
 
 namespace MailCluster.Storage.Sqlite;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Reflection;
+using MailCluster.Storage.Stores.Domains;
 using MailCluster.Storage.Upgrades;
 using Microsoft.Extensions.Logging;
 

@@ -1,6 +1,6 @@
 using System.Threading.Tasks.Sources;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Shared.Mailboxes;
 
 namespace MailCluster.Storage.Sqlite;

@@ -1,5 +1,5 @@
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Sqlite;

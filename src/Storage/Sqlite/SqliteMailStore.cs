@@ -1,9 +1,16 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Bodies;
 using MailCluster.Storage.History;
+using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Diagnosis;
+using MailCluster.Storage.Stores.Mailboxes;
+using MailCluster.Storage.Stores.Outbound;
+using MailCluster.Storage.Stores.Outbound.Dkim;
+using MailCluster.Storage.Stores.Terms;
 using MailCluster.Storage.Sweeps;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;

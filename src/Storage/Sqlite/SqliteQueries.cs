@@ -3,9 +3,10 @@ using System.Runtime.ExceptionServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Access;
 
 namespace MailCluster.Storage.Sqlite;
 

@@ -3,6 +3,7 @@ using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores.Accounts;
 
 namespace MailCluster.Storage.Sqlite;
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 
 namespace MailCluster.Storage.Sqlite;
 

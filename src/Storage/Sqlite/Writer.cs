@@ -1,5 +1,7 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
+using MailCluster.Storage.Stores.Outbound;
+using MailCluster.Storage.Stores.Terms;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Sqlite;

@@ -1,7 +1,10 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Stores.Feedback;
-using MailCluster.Storage.Stores.Learning;
-using MailCluster.Storage.Stores.Webhooks;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Filters.Learning;
+using MailCluster.Storage.Stores.Filters.Sieve;
+using MailCluster.Storage.Stores.Mailboxes;
+using MailCluster.Storage.Stores.Outbound.Feedback;
+using MailCluster.Storage.Stores.Outbound.Webhooks;
 
 namespace MailCluster.Storage.Stores;
 

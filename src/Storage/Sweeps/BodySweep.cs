@@ -1,8 +1,10 @@
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
-using MailCluster.Storage.Bodies;
-using MailCluster.Storage.Packs;
+using MailCluster.Storage.ColdMail;
+using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Diagnosis;
 
 namespace MailCluster.Storage.Sweeps;
 

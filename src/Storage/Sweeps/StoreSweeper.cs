@@ -1,7 +1,11 @@
 using MailCluster.Actors.Jobs;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Bodies;
-using MailCluster.Storage.Stores.Jmap;
+using MailCluster.Storage.ObjectStorage;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Mailboxes;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
+using MailCluster.Storage.Stores.Outbound;
+using MailCluster.Storage.Stores.Terms;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Sweeps;

@@ -3,7 +3,8 @@ using MailCluster.Actors.Collections;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
 using MailCluster.Storage.Backups;
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Offline;
+using MailCluster.Storage.Stores.Terms;
 
 namespace MailCluster.Storage.Upgrades;
 

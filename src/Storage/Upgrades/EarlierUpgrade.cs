@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.Notices;
+using MailCluster.Storage.Stores.Access;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.Upgrades;

@@ -1,4 +1,5 @@
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Web.Pages.Migration;
 using MailCluster.Web.Sessions;
 
 namespace MailCluster.Web.Hosting;
@@ -17,7 +18,7 @@ internal sealed class ConsoleServices : IServiceProvider, IDisposable
         typeof(ConsoleKeys),
         typeof(LoginAttempts), typeof(IdentityProofs), typeof(PasswordChanges),
         typeof(Passkeys), typeof(ProviderTrips),
-        typeof(Pages.Users.UserFileImport),
+        typeof(UserFileImport),
     ];
 
     private readonly IServiceProvider _node;

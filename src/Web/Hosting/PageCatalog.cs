@@ -1,5 +1,5 @@
 using System.Reflection;
-using MailCluster.Admin.SingleSignOn;
+using MailCluster.Admin.Access.SingleSignOn;
 using Microsoft.AspNetCore.Components;
 
 namespace MailCluster.Web.Hosting;

@@ -1,5 +1,6 @@
 using System.Net;
 using MailCluster.Actors.Translations;
+using MailCluster.Admin.Access.Recovery;
 using MailCluster.Shared.Translations;
 using MailCluster.Web.Sessions;
 using Microsoft.AspNetCore.Antiforgery;
@@ -25,7 +26,7 @@ internal sealed class Visit(HttpContext http, string path, LanguageCatalog langu
     public IPAddress Client => http.Connection.RemoteIpAddress is not { } address ? IPAddress.None
         : address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 
-    public Admin.Recovery.Requester Requester => new(Client, [.. BrowserLanguages()]);
+    public Requester Requester => new(Client, [.. BrowserLanguages()]);
 
     /// <summary>Null if nobody is logged in.</summary>
     public ConsoleSession? Session

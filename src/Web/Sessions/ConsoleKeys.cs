@@ -1,5 +1,5 @@
 using System.Xml.Linq;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 using MailCluster.Web.Hosting;
 using Microsoft.AspNetCore.Antiforgery;
 using Microsoft.AspNetCore.DataProtection;

@@ -2,11 +2,11 @@ using System.Globalization;
 using System.Security.Claims;
 using System.Security.Cryptography;
 using System.Text;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Tracing;
-using MailCluster.Admin.Languages;
+using MailCluster.Admin.Accounts.Languages;
 using MailCluster.Admin.Operations;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 using MailCluster.Web.Hosting;
 
 namespace MailCluster.Web.Sessions;

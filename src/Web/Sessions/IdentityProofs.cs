@@ -1,5 +1,5 @@
+using MailCluster.Admin.Access.SecondFactors;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.SecondFactors;
 using MailCluster.Web.Hosting;
 
 namespace MailCluster.Web.Sessions;

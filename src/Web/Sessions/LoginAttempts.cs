@@ -1,8 +1,8 @@
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Limits;
-using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 using MailCluster.Web.Hosting;
 
 namespace MailCluster.Web.Sessions;

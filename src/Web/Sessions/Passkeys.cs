@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 using MailCluster.Web.Hosting;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.Identity;

@@ -1,8 +1,8 @@
 using MailCluster.Actors;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Users;
 using MailCluster.Web.Hosting;
 using Microsoft.AspNetCore.Http.Features;
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using MailCluster.Admin.SingleSignOn;
+using MailCluster.Admin.Access.SingleSignOn;
 using MailCluster.Web.Hosting;
 using Microsoft.AspNetCore.DataProtection;
 

@@ -5,6 +5,8 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Tracing;
+using MailCluster.Storage.SealedPasswords;
+using MailCluster.Storage.Stores.Access;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Cluster;
@@ -31,7 +33,7 @@ public sealed class FrozenEnumTests
     [InlineData(typeof(Shared.Accounts.Party), "None=0 Host=1 Tenant=2 Directory=4 Provider=8 Unrecorded=16")]
     [InlineData(typeof(Shared.Accounts.HostLock), "None=0 Locked=1 Terminated=2")]
     [InlineData(typeof(NodeState), "Joining=0 Up=1 Draining=2 Down=3")]
-    [InlineData(typeof(MailCluster.Storage.Secrets.SealState), "Unsealed=0 Sealing=1 Sealed=2 Unsealing=3")]
+    [InlineData(typeof(SealState), "Unsealed=0 Sealing=1 Sealed=2 Unsealing=3")]
     [InlineData(typeof(DmarcAction), "None=0 Junk=1 Refuse=2")]
     [InlineData(
         typeof(SpoolMarks),
@@ -41,7 +43,7 @@ public sealed class FrozenEnumTests
         typeof(TraceKind),
         "Delivered=1 Waiting=2 Refused=3 Fetched=4 Removed=5 LoginFailed=6 Erased=7 Sent=8 Returned=9 MessageId=32")]
     [InlineData(typeof(Shared.Sending.OriginKind), "Outsider=0 User=1 Host=2 Reply=3 Report=4 Notice=5 Account=6")]
-    [InlineData(typeof(MailCluster.Storage.Stores.AccountLinkKind), "Reset=1 Confirmation=2 Login=3 Invitation=4")]
+    [InlineData(typeof(AccountLinkKind), "Reset=1 Confirmation=2 Login=3 Invitation=4")]
     [InlineData(typeof(ShareKind), "Mailbox=1 Folder=2 Calendar=3 AddressBook=4")]
     [InlineData(
         typeof(AccessRights),

@@ -10,6 +10,7 @@ using MailCluster.Actors.Limits;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -18,8 +19,8 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Testing;
 using MailCluster.Testing.Cluster;
-using static MailCluster.Actors.Tests.Limits.LimitsRun;
 using Xunit;
+using static MailCluster.Actors.Tests.Limits.LimitsRun;
 using Wire = MailCluster.Actors.Cluster.Wire;
 
 namespace MailCluster.Actors.Tests.Cluster;

@@ -1,10 +1,10 @@
-using MailCluster.Actors.Timing;
-using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Diagnosis;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Sasl;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.Timing;
+namespace MailCluster.Actors.Tests.Diagnosis;
 
 public sealed class CommandWaitsTests
 {

@@ -4,7 +4,7 @@ using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 using MailCluster.Shared.Tracing;
 
-namespace MailCluster.Actors.Tests.Tracing;
+namespace MailCluster.Actors.Tests.Diagnosis;
 
 /// <summary>An in-memory trace store that can be made unavailable.</summary>
 internal sealed class KeptTrace : ITraceStore

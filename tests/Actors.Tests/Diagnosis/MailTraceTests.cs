@@ -7,7 +7,7 @@ using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.Tracing;
+namespace MailCluster.Actors.Tests.Diagnosis;
 
 public sealed class MailTraceTests : IDisposable
 {

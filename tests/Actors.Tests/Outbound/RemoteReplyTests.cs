@@ -1,5 +1,5 @@
 using MailCluster.Actors.Outbound;
-using MailCluster.Actors.Tests.Tracing;
+using MailCluster.Actors.Tests.Diagnosis;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;
 using Xunit;

@@ -3,6 +3,7 @@ using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Tests.Limits;
 using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores.Accounts;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Profiles;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
+using MailCluster.Storage.Stores.Mailboxes;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;

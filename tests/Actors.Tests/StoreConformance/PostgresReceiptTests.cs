@@ -1,13 +1,12 @@
 using Google.Protobuf;
-using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailCluster.Storage.Collections;
 using MailCluster.Storage.Postgres;
+using MailCluster.Storage.Stores.Calendars;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;

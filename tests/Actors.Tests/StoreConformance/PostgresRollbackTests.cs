@@ -2,7 +2,7 @@ using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage;
 using MailCluster.Storage.History;
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Offline;
 using MailCluster.Storage.Postgres;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage;
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Offline;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Postgres.Cluster;
 using MailCluster.Testing;

@@ -1,7 +1,9 @@
 using System.Threading.Channels;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Renames;
+using MailCluster.Storage.Stores.Accounts.Renames;
+using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Stores.Mailboxes;
 using MailCluster.Testing;
 using Xunit;
 

@@ -1,3 +1,12 @@
+using MailCluster.Actors.Tests.StoreConformance.Access;
+using MailCluster.Actors.Tests.StoreConformance.Accounts;
+using MailCluster.Actors.Tests.StoreConformance.Calendars;
+using MailCluster.Actors.Tests.StoreConformance.Diagnosis;
+using MailCluster.Actors.Tests.StoreConformance.Mailboxes;
+using MailCluster.Actors.Tests.StoreConformance.Maintenance;
+using MailCluster.Actors.Tests.StoreConformance.Migration;
+using MailCluster.Actors.Tests.StoreConformance.Outbound;
+using MailCluster.Actors.Tests.StoreConformance.Terms;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;

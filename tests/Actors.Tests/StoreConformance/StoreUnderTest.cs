@@ -5,7 +5,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance;

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using MailCluster.Deployment.Documents;
 using MailCluster.Frontend;
+using MailCluster.Frontend.Wiring;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 

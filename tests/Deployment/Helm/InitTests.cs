@@ -4,6 +4,7 @@ using MailCluster.Cluster;
 using MailCluster.Deployment.Documents;
 using MailCluster.Deployment.Kubernetes;
 using MailCluster.Frontend.Commands;
+using MailCluster.Frontend.Wiring;
 using Xunit;
 
 namespace MailCluster.Deployment.Helm;
@@ -32,7 +33,7 @@ public sealed class InitTests : IDisposable
         RecommendedSettingTests.AssertRecommended(options);
         Assert.True(options.Cluster.MutualTls);
         Assert.Equal("https://ca.example.net/directory?a=1&b=2", options.Acme.DirectoryUrl);
-        Assert.Equal(["mx.example.net", "mail.example.net"], Frontend.PublicServices.Of(options).HostNames);
+        Assert.Equal(["mx.example.net", "mail.example.net"], PublicServices.Of(options).HostNames);
         Assert.Equal(Secrets().Of("Secret").Select(Manifests.NameOf).Order(), mounted.OfType<string>().Order());
         Assert.DoesNotContain("--set", await Chart.NotesAsync(values), StringComparison.Ordinal);
     }

@@ -1,5 +1,6 @@
 using MailCluster.Deployment.Documents;
 using MailCluster.Deployment.Kubernetes;
+using MailCluster.Frontend.Wiring;
 using Xunit;
 
 namespace MailCluster.Deployment.Helm;
@@ -66,7 +67,7 @@ public sealed class ListenerTests
             configuration: { Pop3: { Bindings: [] } }
             """);
 
-        Assert.Equal([1993, 587], Frontend.PublicServices.Of(manifests.Options()).Servers.Select(one => one.Port));
+        Assert.Equal([1993, 587], PublicServices.Of(manifests.Options()).Servers.Select(one => one.Port));
     }
 
     [Fact]

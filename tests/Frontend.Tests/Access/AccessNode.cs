@@ -1,14 +1,14 @@
+using MailCluster.Admin.Access.Tokens;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Domains;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Tokens;
-using MailCluster.Admin.Users;
 using MailCluster.Frontend.Commands;
 using MailCluster.Testing.Dns;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Admin;
+namespace MailCluster.Frontend.Tests.Access;
 
 /// <summary>A node with its own DNS server, a public listener and a clock that tests can move.</summary>
 public sealed class AccessNode : IAsyncLifetime

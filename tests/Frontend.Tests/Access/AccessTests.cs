@@ -1,18 +1,18 @@
 using System.Net;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.Tenants;
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Mailboxes.Removed;
+using MailCluster.Admin.Migration.MailUploads;
+using MailCluster.Admin.Migration.UserImports;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Quotas;
-using MailCluster.Admin.Removed;
-using MailCluster.Admin.Tenants;
-using MailCluster.Admin.Uploads;
-using MailCluster.Admin.UserImports;
+using MailCluster.Admin.Terms.Quotas;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Admin;
+namespace MailCluster.Frontend.Tests.Access;
 
 /// <summary>Tests administrators, tokens, limits, domain claims and the audit log through the commands.</summary>
 public sealed class AccessTests(AccessNode node) : IClassFixture<AccessNode>

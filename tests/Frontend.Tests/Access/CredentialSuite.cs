@@ -1,14 +1,15 @@
 using System.Security.Cryptography;
 using System.Text;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Users;
+using MailCluster.Frontend.Tests.Support;
 using MailKit;
 using MailKit.Net.Imap;
 using MailKit.Net.Pop3;
 using MailKit.Security;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Access;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteCredentialTests(SqliteNode node) : CredentialSuite(node);

@@ -1,11 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Storage.Stores;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Admin;
+namespace MailCluster.Frontend.Tests.Access;
 
 public sealed class PlainLoginNode() : ManagedNode(isCluster: false)
 {

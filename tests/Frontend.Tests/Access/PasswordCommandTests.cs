@@ -1,8 +1,9 @@
 using MailCluster.Admin.Commands;
+using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Shared.Accounts;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Cli;
+namespace MailCluster.Frontend.Tests.Access;
 
 /// <summary>Tests the commands for imported password hashes, app passwords and whole domains.</summary>
 public sealed class PasswordCommandTests(RunningNode node) : IClassFixture<RunningNode>

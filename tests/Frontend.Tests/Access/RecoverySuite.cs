@@ -3,19 +3,21 @@ using System.Reflection;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.Access.Recovery;
+using MailCluster.Admin.Accounts.Onboarding;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Recovery;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared.Sending;
 using MailCluster.Storage;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 using MailKit;
 using MailKit.Security;
 using Microsoft.Extensions.DependencyInjection;
 using MimeKit;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Access;
 
 public sealed class SqliteRecoveryAddressTests(SqliteNode node) : RecoverySuite(node), IClassFixture<SqliteNode>;
 

@@ -1,9 +1,9 @@
 using System.Net;
-using MailCluster.Admin.Recovery;
+using MailCluster.Admin.Access.Recovery;
 using MailCluster.Frontend.Tests.Conformance;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Access;
 
 public sealed class ResetRequestTests
 {

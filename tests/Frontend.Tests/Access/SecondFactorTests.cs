@@ -1,14 +1,14 @@
 using System.Text;
 using MailCluster.Actors.Accounts;
-using MailCluster.Admin.Administrators;
+using MailCluster.Admin.Access.Administrators;
+using MailCluster.Admin.Access.SecondFactors;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.SecondFactors;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using OtpNet;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Admin;
+namespace MailCluster.Frontend.Tests.Access;
 
 public sealed class SecondFactorTests(AccessNode node) : IClassFixture<AccessNode>
 {

@@ -1,11 +1,11 @@
-using MailCluster.Admin.AppPasswords;
-using MailCluster.Admin.Nodes;
+using MailCluster.Admin.Access.AppPasswords;
 using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Tests.Support;
 using MailKit.Net.Imap;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Access;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteSessionTests(SqliteNode node) : SessionSuite(node);

@@ -1,8 +1,8 @@
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.References;
+using MailCluster.Storage.Stores.Accounts.References;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Lifecycle;
+namespace MailCluster.Frontend.Tests.Access;
 
 public sealed class WayInTests
 {

@@ -1,13 +1,14 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.AutoReplies;
-using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.Accounts.AutoReplies;
+using MailCluster.Admin.Accounts.Onboarding;
+using MailCluster.Admin.Accounts.Search;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Search;
-using MailCluster.Admin.Users;
+using MailCluster.Frontend.Tests.Support;
 using MailKit.Security;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Accounts;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteOnboardingTests(SqliteNode node) : OnboardingSuite(node);

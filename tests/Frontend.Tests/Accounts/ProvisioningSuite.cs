@@ -1,13 +1,14 @@
 using System.Security.Cryptography;
 using System.Text;
+using MailCluster.Admin.Migration.UserImports;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Quotas;
-using MailCluster.Admin.UserImports;
+using MailCluster.Admin.Terms.Quotas;
 using MailCluster.Frontend.Admin;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Import.Users;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Accounts;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteProvisioningTests(SqliteNode node) : ProvisioningSuite(node);

@@ -1,14 +1,15 @@
-using MailCluster.Admin.Forwarding;
+using MailCluster.Admin.Accounts.Forwarding;
+using MailCluster.Admin.Accounts.References;
+using MailCluster.Admin.Accounts.Renames;
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.References;
-using MailCluster.Admin.Renames;
-using MailCluster.Admin.Sieve;
 using MailCluster.Frontend.Tests.Cli;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Accounts;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteReferenceTests(SqliteNode node) : ReferenceSuite(node);

@@ -1,8 +1,9 @@
 using System.Net;
 using MailCluster.Admin.Commands;
+using MailCluster.Frontend.Tests.Cli;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Cli;
+namespace MailCluster.Frontend.Tests.Accounts;
 
 /// <summary>A remove command lists what it would delete, and deletes it only when asked to.</summary>
 public sealed class RemovalTests(RunningNode node) : IClassFixture<RunningNode>

@@ -1,22 +1,24 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.AppPasswords;
-using MailCluster.Admin.Forwarding;
+using MailCluster.Admin.Access.AppPasswords;
+using MailCluster.Admin.Accounts.Forwarding;
+using MailCluster.Admin.Accounts.Renames;
+using MailCluster.Admin.Accounts.Users;
+using MailCluster.Admin.Diagnosis.MessageTrace;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Quotas;
-using MailCluster.Admin.Renames;
-using MailCluster.Admin.Trace;
-using MailCluster.Admin.Users;
+using MailCluster.Admin.Terms.Quotas;
 using MailCluster.Frontend.Tests.Cli;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Smtp;
-using MailCluster.Storage.Renames;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Renames;
+using MailCluster.Storage.Stores.Domains;
 using MailKit;
 using MailKit.Security;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Accounts;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteRenameTests(SqliteNode node) : RenameSuite(node);

@@ -3,7 +3,7 @@ using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Cli;
+namespace MailCluster.Frontend.Tests.Accounts;
 
 /// <summary>Tests the commands for tenants, their usage and their message trace.</summary>
 public sealed class TenantTests(RunningNode node) : IClassFixture<RunningNode>

@@ -4,12 +4,13 @@ using System.Text.Json;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Commands;
+using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Cli;
+namespace MailCluster.Frontend.Tests.Accounts;
 
 /// <summary>Tests automatic replies and forwarding through the command line and the admin API.</summary>
 public sealed class UserMailTests(RunningNode node) : IClassFixture<RunningNode>

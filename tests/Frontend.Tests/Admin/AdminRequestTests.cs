@@ -3,6 +3,9 @@ using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using MailCluster.Frontend.Tests.Access.SingleSignOn;
+using MailCluster.Frontend.Tests.Calendars.Collections;
+using MailCluster.Frontend.Tests.Outbound.Dkim;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Admin;
@@ -81,7 +84,7 @@ public sealed class AdminRequestTests(AdminRequestTests.Fixture fixture) : IClas
         ("POST", $"users/{Ann}/invitation", RecoveryRoles.Invitation),
         ("POST", "administrators/root/invitation", RecoveryRoles.Invitation),
         ("PUT", "tenants/t/second-factor", """{"required":false}"""),
-        ("PUT", "domains/none.test/keys/mail", $$"""{"privateKey":"{{Dkim.DkimKeyTextTests.Seed}}"}"""),
+        ("PUT", "domains/none.test/keys/mail", $$"""{"privateKey":"{{DkimKeyTextTests.Seed}}"}"""),
         ("PUT", "domains/none.test/dkim", """{"algorithms":["ed25519"],"rotationDays":90}"""),
         ("PUT", "pools/json", """{"addresses":[{"address":"127.0.0.9","heloName":"out.json.test"}]}"""),
         ("PUT", "plans/json", PlanRoles.Plan),
@@ -98,10 +101,10 @@ public sealed class AdminRequestTests(AdminRequestTests.Fixture fixture) : IClas
         ("PUT", "tenants/t/quarantine", """{"enabled":false,"keepFor":"7d","users":true,"digest":false}"""),
         ("PUT", "tenants/t/junk-learning", """{"enabled":true}"""),
         ("POST", "webhooks", """{"url":"http://127.0.0.1:9/","events":["mail.held"],"tenant":null}"""),
-        ("PATCH", "login-provider?tenant=t", SingleSignOn.ProviderRoles.Settings),
+        ("PATCH", "login-provider?tenant=t", ProviderRoles.Settings),
         ("POST", "login-provider/unlink", """{"name":"ann@json.test"}"""),
         ("PATCH", "webhooks/1", """{"enabled":false}"""),
-        ("PUT", "tenants/t/address-book", Collections.HomeRoles.Off),
+        ("PUT", "tenants/t/address-book", HomeRoles.Off),
         ("PUT", "tenants/t/lock", LifecycleRoles.Message),
         ("PUT", $"users/{Ann}/lock", LifecycleRoles.Message),
         ("PATCH", "tenants/t/switches", SwitchRoles.Change),

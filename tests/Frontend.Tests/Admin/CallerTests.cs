@@ -1,8 +1,8 @@
 using System.Reflection;
 using MailCluster.Admin;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Domains;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Users;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 

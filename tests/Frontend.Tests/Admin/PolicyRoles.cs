@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Intake.JunkControl;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Admin;

@@ -1,3 +1,8 @@
+using MailCluster.Frontend.Tests.Access.SingleSignOn;
+using MailCluster.Frontend.Tests.Accounts.Ldap;
+using MailCluster.Frontend.Tests.Calendars.Collections;
+using MailCluster.Frontend.Tests.Outbound.Dkim;
+
 namespace MailCluster.Frontend.Tests.Admin;
 
 /// <summary>Lists the roles and the audit action of each route. <see cref="RoleTableTests"/> runs the rows.</summary>
@@ -56,7 +61,7 @@ internal static class RoleTable
         new("GET certificates/{domain}", Who.ReadTenant),
         new("POST certificates/{domain}/renew", Who.ChangeTenant, "certificate.renew"),
         new("PUT domains/{domain}/keys/{selector}", Who.ChangeTenant, "dkim.import",
-            $$"""{"privateKey":"{{Dkim.DkimKeyTextTests.Seed}}"}""") { Path = "domains/{domain}/keys/mail" },
+            $$"""{"privateKey":"{{DkimKeyTextTests.Seed}}"}""") { Path = "domains/{domain}/keys/mail" },
         new("GET domains/{domain}/dkim", Who.ReadTenant),
         new("PUT domains/{domain}/dkim", Who.ChangeTenant, "dkim", """{"algorithms":["ed25519"]}"""),
         new("GET domains/{domain}/mta-sts", Who.ReadTenant),
@@ -242,19 +247,19 @@ internal static class RoleTable
         .. LifecycleRoles.Rows,
         .. PlanRoles.Rows,
         .. SwitchRoles.Rows,
-        .. Collections.HomeRoles.Rows,
+        .. HomeRoles.Rows,
         .. MailboxRoles.Rows,
         .. GroupRoles.Rows,
         .. SieveRoles.Rows,
         .. s_host,
         .. PolicyRoles.Rows,
         .. ManagementRoles.Rows,
-        .. Collections.CollectionRoles.Rows,
+        .. CollectionRoles.Rows,
         .. SendingRoles.Rows,
         .. Sharing.ShareRoles.Rows,
         .. s_access,
         .. MasterLoginRoles.Rows,
-        .. SingleSignOn.ProviderRoles.Rows,
-        .. Directories.DirectoryRoles.Rows,
+        .. ProviderRoles.Rows,
+        .. DirectoryRoles.Rows,
     ];
 }

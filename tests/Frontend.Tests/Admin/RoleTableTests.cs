@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using MailCluster.Admin.Audit;
+using MailCluster.Admin.Access.Audit;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;

@@ -1,9 +1,9 @@
 using System.Text;
 using MailCluster.Frontend.Commands.Sendmail;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Feedback;
+namespace MailCluster.Frontend.Tests.Cli;
 
 /// <summary>The addresses and bounces of sendmail.</summary>
 [Collection(nameof(SqliteFeedbackNode))]

@@ -1,5 +1,5 @@
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Users;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cli;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
+using MailCluster.Frontend.Wiring;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Cli;

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Quotas;
+using MailCluster.Admin.Terms.Quotas;
 using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Commands;
 using MailCluster.Frontend.Options;

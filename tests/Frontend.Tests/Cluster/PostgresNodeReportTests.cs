@@ -1,9 +1,10 @@
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Sending;
-using MailCluster.Admin.Pools;
+using MailCluster.Admin.Outbound.Pools;
 using MailCluster.Frontend.Observability;
-using MailCluster.Frontend.Tests.Management;
 using MailCluster.Frontend.Tests.RoundTrips;
+using MailCluster.Frontend.Tests.Support;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

@@ -1,6 +1,7 @@
+using MailCluster.Frontend.Tests.Support;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Cluster;
 
 [Collection(nameof(PostgresNode))]
 public sealed class PostgresSlowReplyTests(PostgresNode node)

@@ -4,16 +4,16 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
 using MailCluster.Actors.Runtime;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Frontend.Options;
-using MailCluster.Frontend.Tests.Management;
 using MailCluster.Frontend.Tests.RoundTrips;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared.Sasl;
 using MailCluster.Testing;
 using Microsoft.Extensions.Logging;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Insight;
+namespace MailCluster.Frontend.Tests.Diagnosis;
 
 /// <summary>Each test uses commands of its own, because the counts are those of the whole node.</summary>
 public sealed class CommandTimingTests(SqliteInsightNode node) : IClassFixture<SqliteInsightNode>

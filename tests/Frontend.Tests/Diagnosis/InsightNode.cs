@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using MailCluster.Frontend.Tests.Management;
 using MailCluster.Frontend.Tests.RoundTrips;
+using MailCluster.Frontend.Tests.Support;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Insight;
+namespace MailCluster.Frontend.Tests.Diagnosis;
 
 public sealed class SqliteInsightNode() : InsightNode(isCluster: false);
 

@@ -1,13 +1,13 @@
-using MailCluster.Actors.Tracing;
-using MailCluster.Admin.Nodes;
+using MailCluster.Actors.Diagnosis;
+using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Tests.Cli;
-using MailCluster.Frontend.Tests.Management;
 using MailCluster.Frontend.Tests.RoundTrips;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Insight;
+namespace MailCluster.Frontend.Tests.Diagnosis;
 
 public sealed class ProtocolLogTests(SqliteInsightNode node) : IClassFixture<SqliteInsightNode>
 {

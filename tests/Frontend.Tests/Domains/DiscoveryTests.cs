@@ -4,16 +4,17 @@ using System.Text;
 using System.Text.Json.Nodes;
 using System.Xml;
 using System.Xml.Linq;
-using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Domains.ClientDiscovery;
 using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Tests.Cli;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Remote.Policy;
 using MailCluster.Testing.Dns;
 using Microsoft.Extensions.Configuration;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Web;
+namespace MailCluster.Frontend.Tests.Domains;
 
 public sealed class DiscoveryTests(DiscoveryTests.Fixture fixture) : IClassFixture<DiscoveryTests.Fixture>
 {

@@ -6,7 +6,7 @@ using MailCluster.Testing.Dns;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Lifecycle;
+namespace MailCluster.Frontend.Tests.Domains;
 
 public sealed class MxLocatorTests
 {

@@ -6,6 +6,7 @@ using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Frontend.Tests.Edge;
 using MailCluster.Intake.Inspection;
 using MailCluster.Remote.Milter;
 using MailCluster.Shared;
@@ -16,7 +17,7 @@ using MailCluster.Testing;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Edge;
+namespace MailCluster.Frontend.Tests.Filters;
 
 /// <summary>Tests the inspection of messages between the end of the data and the 250 reply.</summary>
 public sealed class InspectionTests(RunningNode node) : IClassFixture<RunningNode>

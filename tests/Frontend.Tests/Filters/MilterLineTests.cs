@@ -4,6 +4,7 @@ using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Frontend.Tests.Edge;
 using MailCluster.Remote.Milter;
 using MailCluster.Shared;
 using MailCluster.Testing;
@@ -11,7 +12,7 @@ using MailCluster.Testing.Dns;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Edge;
+namespace MailCluster.Frontend.Tests.Filters;
 
 /// <summary>A milter sees a message for a remote server with the lines that will be sent.</summary>
 public sealed class MilterLineTests : IAsyncLifetime

@@ -2,7 +2,7 @@ using MailCluster.Actors.JunkControl;
 using MailCluster.Shared;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Edge;
+namespace MailCluster.Frontend.Tests.Filters;
 
 /// <summary>Tests how sender patterns and relay hosts are read and matched.</summary>
 public sealed class PolicyTextTests

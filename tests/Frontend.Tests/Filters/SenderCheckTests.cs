@@ -7,12 +7,13 @@ using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Edge.Inspection;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Frontend.Tests.Edge;
 using MailCluster.Shared.Accounts;
 using MailCluster.Testing.Dns;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Edge;
+namespace MailCluster.Frontend.Tests.Filters;
 
 /// <summary>A node that uses the test's DNS resolver.</summary>
 public sealed class ResolvingNode : IAsyncLifetime

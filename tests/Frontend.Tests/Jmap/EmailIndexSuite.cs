@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.Access;
+using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Shared.Mailboxes.Emails;
 using MailCluster.Shared.Sharing;
 using MailCluster.Testing;

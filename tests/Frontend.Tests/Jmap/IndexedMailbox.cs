@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using MailCluster.Frontend.Tests.Management;
 using MailCluster.Frontend.Tests.RoundTrips;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Testing;
 using Xunit;
 

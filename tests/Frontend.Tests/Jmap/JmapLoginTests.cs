@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json.Nodes;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Testing;
 using Xunit;
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.Access;
+using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Jmap;
 using MailCluster.Jmap.Core;
 using MailCluster.Shared.Sasl;

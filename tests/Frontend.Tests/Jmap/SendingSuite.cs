@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using MailCluster.Actors.Jobs;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared;
 using MailCluster.Testing;
 using MailKit;

@@ -1,9 +1,11 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sieve;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared.Sending;
 using MailCluster.Testing.Dns;
 using MailKit.Net.Smtp;
@@ -11,7 +13,7 @@ using MailKit.Security;
 using MimeKit;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Mailboxes;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteArchiveTests(SqliteNode node) : ArchiveSuite(node);

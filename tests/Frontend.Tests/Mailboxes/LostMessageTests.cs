@@ -3,7 +3,7 @@ using System.Text;
 using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Frontend.Tests.Setup;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Secrets;
 using MailCluster.Testing.Dns;
 using MailKit;
@@ -14,7 +14,7 @@ using MailKit.Security;
 using MimeKit;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Recovery;
+namespace MailCluster.Frontend.Tests.Mailboxes;
 
 /// <summary>INBOX has a message whose key is lost, one whose object is missing, and an intact one.</summary>
 public sealed class LostMessageTests : IAsyncLifetime

@@ -2,13 +2,14 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Commands;
+using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Cli;
+namespace MailCluster.Frontend.Tests.Mailboxes;
 
 /// <summary>Checks that "mailbox restore" puts messages back in their original folders and state.</summary>
 public sealed class MailboxRestoreTests(RunningNode node) : IClassFixture<RunningNode>, IAsyncLifetime

@@ -5,20 +5,21 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using MailCluster.Admin.AppPasswords;
-using MailCluster.Admin.AutoReplies;
-using MailCluster.Admin.Forwarding;
+using MailCluster.Admin.Access.AppPasswords;
+using MailCluster.Admin.Access.SecondFactors;
+using MailCluster.Admin.Accounts.AutoReplies;
+using MailCluster.Admin.Accounts.Forwarding;
+using MailCluster.Admin.Accounts.Users;
+using MailCluster.Admin.Maintenance.Restores;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Restores;
-using MailCluster.Admin.SecondFactors;
-using MailCluster.Admin.Users;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailCluster.Storage.Backups;
+using MailCluster.Storage.Stores.Maintenance;
 using MailKit;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Maintenance;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteBackupRestoreTests(SqliteNode node) : BackupRestoreSuite(node);

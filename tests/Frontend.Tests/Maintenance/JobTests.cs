@@ -1,11 +1,12 @@
 using System.Net.Http.Json;
 using System.Text.Json;
 using MailCluster.Actors.Jobs;
-using MailCluster.Admin.Jobs;
+using MailCluster.Admin.Maintenance.Jobs;
+using MailCluster.Frontend.Wiring;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Admin;
+namespace MailCluster.Frontend.Tests.Maintenance;
 
 public sealed class JobTests
 {

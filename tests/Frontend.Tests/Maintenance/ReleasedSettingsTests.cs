@@ -4,7 +4,7 @@ using MailCluster.Storage.Upgrades;
 using Microsoft.Extensions.Configuration;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Options;
+namespace MailCluster.Frontend.Tests.Maintenance;
 
 /// <summary>"upgrade check" names the settings with which the previous release would not start.</summary>
 public sealed class ReleasedSettingsTests

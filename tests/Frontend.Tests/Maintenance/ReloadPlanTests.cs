@@ -4,7 +4,7 @@ using MailCluster.Frontend.Reload;
 using Microsoft.Extensions.Configuration;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Options;
+namespace MailCluster.Frontend.Tests.Maintenance;
 
 public sealed class ReloadPlanTests
 {

@@ -1,13 +1,13 @@
-using MailCluster.Admin.Directories;
+using MailCluster.Admin.Accounts.Ldap;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Commands.MasterKeys;
-using MailCluster.Frontend.Tests.Certificates;
+using MailCluster.Frontend.Tests.Domains.Certificates;
 using MailCluster.Frontend.Tests.Setup;
 using MailCluster.Testing.Dns;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Recovery;
+namespace MailCluster.Frontend.Tests.Maintenance;
 
 public sealed class TrialRestoreTests
 {

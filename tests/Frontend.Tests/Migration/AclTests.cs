@@ -3,7 +3,7 @@ using MailCluster.Import.Acls;
 using MailCluster.Shared.Sharing;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 public sealed class AclTests
 {

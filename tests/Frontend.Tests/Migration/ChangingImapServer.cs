@@ -5,7 +5,7 @@ using System.Net.Sockets;
 using System.Text;
 using MailCluster.Frontend.Tests.Conformance;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>
 /// A fake IMAP server for one connection, whose mailbox changes during the import. Each folder lists two messages, and

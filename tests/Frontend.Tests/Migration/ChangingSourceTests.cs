@@ -2,7 +2,7 @@ using System.Text.Json;
 using MailCluster.Frontend.Tests.Cli;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>
 /// Messages that a live IMAP server refuses or loses during an import are reported, and the rest are imported.

@@ -2,16 +2,16 @@ using System.Text;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.AppPasswords;
+using MailCluster.Admin.Access.AppPasswords;
 using MailCluster.Admin.Operations;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 using MailKit.Security;
 using Xunit;
-using static MailCluster.Frontend.Tests.Import.TenantMove;
+using static MailCluster.Frontend.Tests.Migration.TenantMove;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>Changes a tenant at the old cluster after its export, and switches it.</summary>
 [Collection(nameof(TwoClusters))]

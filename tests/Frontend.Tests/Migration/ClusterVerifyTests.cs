@@ -1,7 +1,7 @@
 using Xunit;
-using static MailCluster.Frontend.Tests.Import.TenantMove;
+using static MailCluster.Frontend.Tests.Migration.TenantMove;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>Plants differences between two clusters.</summary>
 [Collection(nameof(TwoClusters))]

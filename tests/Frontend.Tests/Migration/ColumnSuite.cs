@@ -2,11 +2,12 @@ using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Tests.Cli;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteColumnTests(SqliteNode node) : ColumnSuite(node);

@@ -1,9 +1,9 @@
 using System.Text;
-using MailCluster.Admin.Inventories;
+using MailCluster.Admin.Migration.Inventories;
 using MailCluster.Import.Verification;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>The rules of "move verify" for servers that report other sizes and headers than they send.</summary>
 public sealed class ComparisonTests

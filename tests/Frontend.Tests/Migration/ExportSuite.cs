@@ -1,13 +1,14 @@
 using System.Diagnostics;
 using System.Formats.Tar;
 using System.Text;
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Migration.Exports;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Quotas;
+using MailCluster.Admin.Terms.Quotas;
+using MailCluster.Frontend.Tests.Support;
 using MailKit;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Migration;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteExportTests(SqliteNode node) : ExportSuite(node);

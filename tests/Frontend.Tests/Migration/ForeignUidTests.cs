@@ -2,7 +2,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>
 /// Under the same UIDVALIDITY, a UID must never refer to a different message than it did on the old server.

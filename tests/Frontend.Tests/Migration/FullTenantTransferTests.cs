@@ -1,13 +1,14 @@
 using System.Text;
 using System.Text.Json;
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Migration.Exports;
 using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>Exports, imports and restores a tenant that uses every feature, within and between both engines.</summary>
 public sealed class FullTenantTransferTests(EncryptedNode sqlite, PostgresNode postgres)

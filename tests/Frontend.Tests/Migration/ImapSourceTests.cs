@@ -3,7 +3,7 @@ using MailCluster.Import.Imap;
 using MailKit.Security;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 public sealed class ImapSourceTests
 {

@@ -1,9 +1,10 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Storage.Declarations;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Migration;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteImportRightsTests(SqliteNode node) : ImportRightsSuite(node);

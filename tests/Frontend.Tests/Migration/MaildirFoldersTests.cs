@@ -6,7 +6,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>Imports a whole Maildir and checks that IMAP shows the same as it did on the old server.</summary>
 public sealed class MaildirFoldersTests(RunningNode node) : IClassFixture<RunningNode>, IDisposable

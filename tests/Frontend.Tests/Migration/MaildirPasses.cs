@@ -1,9 +1,9 @@
 using System.Text.Json.Nodes;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using Xunit;
 using static System.FormattableString;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>Writes small Maildirs, and imports them for a user of a new tenant.</summary>
 public abstract class MaildirPasses(ManagedNode node) : IAsyncLifetime

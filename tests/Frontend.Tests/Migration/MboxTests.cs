@@ -4,7 +4,7 @@ using MailCluster.Import;
 using MailCluster.Shared.Mailboxes;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 public sealed class MboxTests
 {

@@ -7,7 +7,7 @@ using SharpCompress.Compressors.BZip2;
 using SharpCompress.Compressors.ZStandard;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 public sealed class MessageFileTests : IDisposable
 {

@@ -3,19 +3,19 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Terms;
 using MailCluster.Testing;
 using MailKit.Net.Smtp;
 using MailKit.Security;
 using MimeKit;
 using Xunit;
-using static MailCluster.Frontend.Tests.Import.TenantMove;
+using static MailCluster.Frontend.Tests.Migration.TenantMove;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>Tests what jobs, the queue and the archive do in the states of a move.</summary>
 [Collection(nameof(TwoClusters))]

@@ -1,11 +1,11 @@
 using System.Security.Cryptography;
 using System.Text;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailKit.Security;
 using Xunit;
-using static MailCluster.Frontend.Tests.Import.TenantMove;
+using static MailCluster.Frontend.Tests.Migration.TenantMove;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 public sealed class SqliteMovingLoginTests(SqliteNode node) : MovingLoginSuite(node), IClassFixture<SqliteNode>;
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using MailCluster.Actors.Mailboxes.Folders;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Import;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -9,7 +9,7 @@ using MailKit;
 using Xunit;
 using static System.FormattableString;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqlitePassTests(SqliteNode node) : PassSuite(node);

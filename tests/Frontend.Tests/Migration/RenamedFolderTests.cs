@@ -1,7 +1,7 @@
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>The way to the source changes, and it shows folders under new names.</summary>
 [Collection(nameof(SqliteNode))]

@@ -3,7 +3,7 @@ using System.Text;
 using MailCluster.Import;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>A second import must recognize messages that were read, answered or renamed since the first.</summary>
 public sealed class SecondPassTests : IDisposable

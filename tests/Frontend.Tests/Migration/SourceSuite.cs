@@ -1,9 +1,9 @@
 using MailCluster.Frontend.Tests.Cli;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailKit;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteSourceTests(SqliteNode node) : SourceSuite(node);

@@ -1,13 +1,13 @@
 using System.Net;
 using MailCluster.Admin.Commands;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Import.Verification;
 using MailKit.Net.Smtp;
 using MailKit.Security;
 using MimeKit;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>One server on each engine. They have different names, so that they can relay to each other.</summary>
 [CollectionDefinition(nameof(TwoClusters))]

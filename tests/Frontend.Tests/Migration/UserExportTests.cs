@@ -3,7 +3,7 @@ using MailCluster.Import;
 using MailCluster.Import.Users;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>
 /// Tests exports from real systems, including values that must not be guessed. A result is written as one line: users

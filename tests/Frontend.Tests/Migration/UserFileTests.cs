@@ -4,7 +4,7 @@ using MailCluster.Import;
 using MailCluster.Import.Users;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 /// <summary>Tests user lists in the formats that spreadsheets and other servers produce.</summary>
 public sealed class UserFileTests

@@ -1,7 +1,7 @@
 using MailCluster.Import.Users;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 public sealed class UserNameTests
 {

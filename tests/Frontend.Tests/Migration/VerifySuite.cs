@@ -1,11 +1,11 @@
 using System.IO.Compression;
 using System.Text.Json.Nodes;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailKit;
 using Xunit;
 using static System.FormattableString;
 
-namespace MailCluster.Frontend.Tests.Import;
+namespace MailCluster.Frontend.Tests.Migration;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteVerifyTests(SqliteNode node) : VerifySuite(node);

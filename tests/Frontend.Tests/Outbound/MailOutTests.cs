@@ -5,6 +5,7 @@ using System.Text.Json;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Sasl;
+using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Frontend.Tests.Edge;
 using MailCluster.Remote;
 using MailCluster.Shared;
@@ -13,7 +14,7 @@ using MailCluster.Testing.Dns;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Cli;
+namespace MailCluster.Frontend.Tests.Outbound;
 
 /// <summary>
 /// A sending node, a node that receives mail for far.test and checks its senders, and their DNS server.

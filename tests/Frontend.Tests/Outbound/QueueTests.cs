@@ -7,7 +7,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Smtp;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Cli;
+namespace MailCluster.Frontend.Tests.Outbound;
 
 public sealed class QueueTests(RunningNode node) : IClassFixture<RunningNode>
 {

@@ -1,14 +1,15 @@
 using System.Net;
 using System.Text.Json;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Queue;
+using MailCluster.Admin.Outbound.Queue;
+using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Remote;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Cli;
+namespace MailCluster.Frontend.Tests.Outbound;
 
 /// <summary>Tests the commands for the outbound queue, on a node that does not deliver it.</summary>
 public sealed class RemoteQueueTests(RunningNode node) : IClassFixture<RunningNode>

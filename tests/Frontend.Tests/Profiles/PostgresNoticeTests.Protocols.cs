@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Frontend.Tests.Admin;
 using MailCluster.Frontend.Tests.Jmap;
 using MailCluster.Frontend.Tests.RoundTrips;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 using MailCluster.Storage.Stores.Sharing;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

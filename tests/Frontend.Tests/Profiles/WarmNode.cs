@@ -5,7 +5,7 @@ using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Domains.ClientDiscovery;
 using MailCluster.Intake.SingleSignOn;
 using MailCluster.Remote;
 using MailCluster.Shared;

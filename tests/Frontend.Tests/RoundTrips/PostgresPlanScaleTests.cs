@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Plans;
-using MailCluster.Admin.Usage;
+using MailCluster.Admin.Terms.Plans;
+using MailCluster.Admin.Terms.Usage;
 using MailCluster.Storage.Stores;
 using Xunit;
 

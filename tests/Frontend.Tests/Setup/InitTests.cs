@@ -6,7 +6,7 @@ using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Sqlite;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Setup;

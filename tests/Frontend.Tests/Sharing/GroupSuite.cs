@@ -1,13 +1,14 @@
 using System.Globalization;
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sieve;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Storage.Stores.Sharing;
 using MailKit.Net.Smtp;
 using MailKit.Security;
 using MimeKit;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Sharing;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteGroupTests(SqliteNode node) : GroupSuite(node);

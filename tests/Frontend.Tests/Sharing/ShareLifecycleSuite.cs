@@ -1,9 +1,10 @@
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared.Sharing;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Sharing;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteShareLifecycleTests(SqliteNode node) : ShareLifecycleSuite(node);

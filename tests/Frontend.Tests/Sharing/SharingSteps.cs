@@ -1,7 +1,7 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Admin.Operations;
-using MailCluster.Frontend.Tests.Dav;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Calendars.Dav;
+using MailCluster.Frontend.Tests.Support;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Sharing;

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Shares;
-using MailCluster.Frontend.Tests.Dav;
-using MailCluster.Frontend.Tests.Feedback;
+using MailCluster.Admin.Sharing.Shares;
+using MailCluster.Frontend.Tests.Calendars.Dav;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared.Accounts;
 using MailKit;
 using MailKit.Net.Imap;

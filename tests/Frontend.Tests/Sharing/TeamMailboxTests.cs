@@ -1,10 +1,10 @@
 using System.Text;
-using MailCluster.Admin.AutoReplies;
-using MailCluster.Admin.Collections;
+using MailCluster.Admin.Accounts.AutoReplies;
+using MailCluster.Admin.Calendars.Collections;
+using MailCluster.Admin.Filters.Quarantine;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Quarantine;
-using MailCluster.Frontend.Tests.Dav;
-using MailCluster.Frontend.Tests.Feedback;
+using MailCluster.Frontend.Tests.Calendars.Dav;
+using MailCluster.Frontend.Tests.Support;
 using MailKit;
 using MailKit.Net.Imap;
 using Microsoft.AspNetCore.Http;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using MailCluster.Frontend.Tests.Management;
 using MailCluster.Testing;
 using MailKit.Net.Smtp;
 using MailKit.Security;
@@ -9,7 +8,7 @@ using MimeKit;
 using Xunit;
 using FolderAccess = MailKit.FolderAccess;
 
-namespace MailCluster.Frontend.Tests.Feedback;
+namespace MailCluster.Frontend.Tests.Support;
 
 [CollectionDefinition(nameof(SqliteFeedbackNode))]
 public sealed class SqliteFeedbackNode() : FeedbackNode(isCluster: false), ICollectionFixture<SqliteFeedbackNode>;

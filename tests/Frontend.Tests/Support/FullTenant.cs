@@ -1,17 +1,18 @@
 using System.Text;
-using MailCluster.Admin.AppPasswords;
-using MailCluster.Admin.Directories;
+using MailCluster.Admin.Access.AppPasswords;
+using MailCluster.Admin.Access.SingleSignOn;
+using MailCluster.Admin.Accounts.Ldap;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.SingleSignOn;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Migration.Settings;
 using MailKit;
 using Xunit;
 using static System.FormattableString;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Support;
 
 /// <summary>
 /// A tenant that uses every feature. Its domain has the same name. The user ann has the settings, and they name bob.

@@ -15,7 +15,7 @@ using MimeKit;
 using Npgsql;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Support;
 
 [CollectionDefinition(nameof(SqliteNode))]
 public sealed class SqliteNode() : ManagedNode(isCluster: false), ICollectionFixture<SqliteNode>;

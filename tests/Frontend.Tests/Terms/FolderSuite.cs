@@ -1,13 +1,14 @@
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Frontend.Tests.Support;
 using MailKit;
 using MailKit.Net.Imap;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 using Annotation = MailCluster.Shared.Imap.Annotation;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Terms;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteFolderFeatureTests(SqliteNode node) : FolderSuite(node);

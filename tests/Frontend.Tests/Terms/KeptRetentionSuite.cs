@@ -1,10 +1,10 @@
 using System.Text.Json.Nodes;
-using MailCluster.Frontend.Tests.SingleSignOn;
+using MailCluster.Frontend.Tests.Access.SingleSignOn;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Terms;
 
 [Collection(nameof(SqliteSignOnNode))]
 public sealed class SqliteKeptRetentionTests(SqliteSignOnNode node) : KeptRetentionSuite(node);

@@ -1,10 +1,11 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using MailCluster.Frontend.Tests.Access.SingleSignOn;
 using MailCluster.Frontend.Tests.Cli;
-using MailCluster.Frontend.Tests.SingleSignOn;
+using MailCluster.Frontend.Tests.Support;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Terms;
 
 /// <summary>An administrator who uses the API, the commands and the console. False means a refusal.</summary>
 internal sealed class PartyClient(SignOnNode node, string who, string tokenFile) : IDisposable

@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Terms;
 
 /// <summary>
 /// The rules of docs/access.md for one tenant with one domain, without any code of the product. A place is "tenant",

@@ -1,13 +1,15 @@
 using System.Text.Json.Nodes;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Directories;
+using MailCluster.Admin.Accounts.Ldap;
 using MailCluster.Admin.Operations;
-using MailCluster.Frontend.Tests.SingleSignOn;
+using MailCluster.Frontend.Tests.Access.SingleSignOn;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
+using MailCluster.Storage.Stores.Terms;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Terms;
 
 /// <summary>Plays seeded changes by all parties on one tenant, and compares each result with the oracle.</summary>
 internal sealed class PartyRun(SignOnNode node, string d, PartyClient host, PartyClient tenant, int seed)

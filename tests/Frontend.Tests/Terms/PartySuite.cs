@@ -1,9 +1,10 @@
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Quotas;
-using MailCluster.Frontend.Tests.SingleSignOn;
+using MailCluster.Admin.Terms.Quotas;
+using MailCluster.Frontend.Tests.Access.SingleSignOn;
+using MailCluster.Frontend.Tests.Support;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Terms;
 
 [Collection(nameof(SqliteSignOnNode))]
 public sealed class SqlitePartyTests(SqliteSignOnNode node) : PartySuite(node, seed: 1);

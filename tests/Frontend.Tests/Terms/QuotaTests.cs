@@ -2,11 +2,11 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text.Json;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Quotas;
+using MailCluster.Admin.Terms.Quotas;
 using MailCluster.Frontend.Commands;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Cli;
+namespace MailCluster.Frontend.Tests.Terms;
 
 [Trait("Requirement", "STANXPOP3-E0003")]
 public sealed class QuotaTests(RunningNode node) : IClassFixture<RunningNode>

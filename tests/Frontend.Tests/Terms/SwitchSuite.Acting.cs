@@ -1,17 +1,19 @@
 using System.Text;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Tests.Support;
 using MailKit;
 using MailKit.Net.Imap;
 using MailKit.Net.Smtp;
 using Xunit;
 using Acting = MailCluster.Shared.Sharing.Acting;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Terms;
 
 /// <summary>This part tests a person in another mailbox. Ann and Bob are members of info@.</summary>
 public abstract partial class SwitchSuite

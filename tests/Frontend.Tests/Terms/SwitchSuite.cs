@@ -1,11 +1,13 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.AppPasswords;
-using MailCluster.Admin.Containment;
+using MailCluster.Admin.Access.AppPasswords;
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sieve;
+using MailCluster.Admin.Terms.Containment;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Smtp;
 using MailCluster.Testing.Dns;
@@ -17,7 +19,7 @@ using MailKit.Security;
 using MimeKit;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Management;
+namespace MailCluster.Frontend.Tests.Terms;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteSwitchTests(SqliteNode node) : SwitchSuite(node);

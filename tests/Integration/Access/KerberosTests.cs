@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Access;
 
 /// <summary>GSSAPI (RFC 4752) with real tickets of a real KDC.</summary>
 [Trait("Group", "quick")]

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Access;
 
 [Trait("Group", "cluster")]
 [Collection(nameof(Alone))]

@@ -1,10 +1,11 @@
 using System.Text.Json.Nodes;
-using MailCluster.Integration.Outgoing;
+using MailCluster.Integration.Outbound;
+using MailCluster.Integration.Sharing;
 using MailCluster.Integration.Support;
 using MailKit.Security;
 using Xunit;
 
-namespace MailCluster.Integration.SharedLogins;
+namespace MailCluster.Integration.Access;
 
 [Trait("Group", "operations")]
 public sealed class MasterLoginTests(TeamNode node) : IClassFixture<TeamNode>

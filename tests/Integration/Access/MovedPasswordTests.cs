@@ -3,7 +3,7 @@ using System.Net;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Access;
 
 /// <summary>Tests imported passwords with real mail clients. msmtp chooses SCRAM as soon as it is offered.</summary>
 [Trait("Group", "quick")]

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Access;
 
 /// <summary>A node with a users file for NTLM, in which CORP is the domain of example.test.</summary>
 public sealed class NtlmNode : IDisposable

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Access;
 
 /// <summary>A mechanism that the system cannot provide is not offered, and the reason is logged once.</summary>
 [Trait("Group", "quick")]

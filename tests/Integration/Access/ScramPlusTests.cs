@@ -7,7 +7,7 @@ using MailCluster.Integration.Support;
 using MailCluster.NodeHost;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Access;
 
 /// <summary>
 /// SCRAM-SHA-256-PLUS (RFC 5802 §6, RFC 5929 §4) from the client's side: it binds to the hash of the certificate that

@@ -6,7 +6,7 @@ using System.Text;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Access;
 
 /// <summary>SCRAM-SHA-256 (RFC 5802, RFC 7677) from the client's side, and with clients of GNU SASL.</summary>
 [Trait("Group", "quick")]

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Diagnosis;
 
 [Trait("Group", "operations")]
 public sealed class FailedLoginLogTests

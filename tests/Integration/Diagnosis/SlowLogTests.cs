@@ -5,7 +5,7 @@ using MailCluster.Testing;
 using Npgsql;
 using Xunit;
 
-namespace MailCluster.Integration.Failover;
+namespace MailCluster.Integration.Diagnosis;
 
 /// <summary>Makes one part of a three-node cluster slow at a time, and reads which one the slow log blames.</summary>
 [Collection(nameof(Alone))]

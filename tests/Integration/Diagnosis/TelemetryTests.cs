@@ -4,7 +4,7 @@ using MailCluster.Integration.Support;
 using Npgsql;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Diagnosis;
 
 /// <summary>Tests what an OpenTelemetry collector receives for work that involves two nodes.</summary>
 [Collection(nameof(Serial))]

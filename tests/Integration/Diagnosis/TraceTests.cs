@@ -3,7 +3,7 @@ using System.Text.Json;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Diagnosis;
 
 /// <summary>Tests the message trace of the real program through its command line.</summary>
 [Trait("Group", "quick")]

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Domains;
 
 [Trait("Group", "certificates")]
 [Collection(nameof(Alone))]

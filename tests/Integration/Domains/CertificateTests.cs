@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Domains;
 
 /// <summary>A single node obtains its certificates from pebble.</summary>
 [Trait("Group", "certificates")]

@@ -8,7 +8,7 @@ using MailKit.Net.Imap;
 using MailKit.Security;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Filters;
 
 /// <summary>
 /// Runs real mail filters against a real node. They share a private network namespace, because rspamd would otherwise

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Imap;
 
 /// <summary>
 /// The same dialogues against this server and Dovecot. Dialogues/differences.txt lists each difference with the clause

@@ -4,7 +4,7 @@ using MailKit.Net.Imap;
 using Xunit;
 using static MailCluster.Integration.Support.MailKitMessages;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Imap;
 
 /// <summary>Runs command-line mail clients against one node, each with its own mailbox.</summary>
 [Trait("Group", "quick")]

@@ -5,7 +5,7 @@ using MailCluster.LoadTest;
 using MailCluster.LoadTest.Scenarios;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Imap;
 
 /// <summary>
 /// Uses one mailbox through three nodes on PostgreSQL. On every node, a client sees the same folders and is notified of

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Imap;
 
 /// <summary>Tests the features that IMAP shares with other protocols, over sockets: PROXY, limits and timers.</summary>
 [Collection(nameof(Alone))]

@@ -9,7 +9,7 @@ using MimeKit;
 using Xunit;
 using static MailCluster.Integration.Support.MailKitMessages;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Imap;
 
 /// <summary>Tests IMAP commands and extensions through MailKit.</summary>
 [Trait("Group", "quick")]

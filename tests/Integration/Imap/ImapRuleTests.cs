@@ -1,7 +1,7 @@
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Imap;
 
 /// <summary>Tests IMAP rules that need the real mailbox and store and cannot be compared with Dovecot.</summary>
 [Trait("Group", "quick")]

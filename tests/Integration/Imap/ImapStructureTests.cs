@@ -4,7 +4,7 @@ using MailKit.Net.Imap;
 using Xunit;
 using static MailCluster.Integration.Support.MailKitMessages;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Imap;
 
 /// <summary>Messages of every MIME structure are listed and fetched as they were stored.</summary>
 [Trait("Group", "quick")]

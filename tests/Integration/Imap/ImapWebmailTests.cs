@@ -2,7 +2,7 @@ using MailCluster.Integration.Support;
 using PuppeteerSharp;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Imap;
 
 /// <summary>Tests a webmail client, which opens a new connection for every page.</summary>
 [Trait("Group", "browsers")]

@@ -3,7 +3,7 @@ using System.Text.Json;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.LoadCommand;
 
 /// <summary>Runs the load test's fault injection against a cluster of real nodes, each in its own network.</summary>
 [Collection(nameof(Alone))]

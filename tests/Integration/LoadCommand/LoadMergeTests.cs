@@ -7,7 +7,7 @@ using MailCluster.LoadTest.Results;
 using MailCluster.LoadTest.Scenarios;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.LoadCommand;
 
 /// <summary>Two generators play one scenario against a real node, and "load-merge" judges them as one run.</summary>
 [Collection(nameof(Alone))]

@@ -4,7 +4,7 @@ using System.Xml.Linq;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.LoadCommand;
 
 /// <summary>Runs "mailcluster load" as a pipeline does: in parts, with thresholds and with output files.</summary>
 [Collection(nameof(Alone))]

@@ -8,7 +8,7 @@ using MailCluster.LoadTest.Reporting;
 using MailCluster.LoadTest.Scenarios;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.LoadCommand;
 
 /// <summary>The report of "mailcluster load" as a browser shows it.</summary>
 [Trait("Group", "browsers")]

@@ -9,7 +9,7 @@ using MailCluster.LoadTest.Ledgers;
 using MailCluster.LoadTest.Scenarios;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.LoadCommand;
 
 /// <summary>Tests the features of "mailcluster load" beyond the smoke scenario, against the real program.</summary>
 [Collection(nameof(Alone))]

@@ -8,7 +8,7 @@ using MailCluster.LoadTest.Ledgers;
 using MailCluster.LoadTest.Scenarios;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.LoadCommand;
 
 /// <summary>
 /// Runs "mailcluster load" against the real program. It must pass normally and detect planted faults.

@@ -2,7 +2,7 @@ using System.Globalization;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Mailboxes;
 
 /// <summary>One command restores mail or users that were removed by mistake (invariant I4).</summary>
 [Trait("Group", "quick")]

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Mailboxes;
 
 /// <summary>
 /// Makes a mailbox impossible to load by moving its INBOX in the store. Mail for it must be acknowledged, kept and

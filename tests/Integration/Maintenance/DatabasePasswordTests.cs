@@ -2,7 +2,7 @@ using MailCluster.Integration.Support;
 using Npgsql;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Maintenance;
 
 [Trait("Group", "cluster")]
 public sealed class DatabasePasswordTests

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Maintenance;
 
 /// <summary>A planned shutdown interrupts no client in the middle of a message (invariant I7).</summary>
 [Trait("Group", "quick")]

@@ -1,10 +1,11 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using MailCluster.Integration.Filters.JunkControl;
 using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Maintenance;
 
 /// <summary>Changes the configuration file of one running node. It is restored after each test.</summary>
 [Trait("Group", "operations")]
@@ -217,7 +218,7 @@ public sealed class ReloadTests(ReloadTests.Site site) : IClassFixture<ReloadTes
 
     private string RcptFrom(string client)
     {
-        using Dialogue smtp = Policy.PolicySite.Connect(Node, client, "proxied");
+        using Dialogue smtp = PolicySite.Connect(Node, client, "proxied");
         smtp.Ask("MAIL FROM:<a@far.test>", "250");
         return smtp.Ask($"RCPT TO:<{Node.User(1)}>");
     }

@@ -3,7 +3,7 @@ using MailCluster.Integration.Support;
 using Npgsql;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Maintenance;
 
 /// <summary>
 /// Restores a backup that is older than the nodes' last state. The nodes refuse to start until the restore is accepted,

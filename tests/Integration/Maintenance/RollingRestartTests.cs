@@ -1,7 +1,7 @@
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Maintenance;
 
 /// <summary>
 /// This test allows no temporary failure, so no lease may expire. It is in the group "load", which has both cores to

@@ -1,7 +1,7 @@
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Migration;
 
 /// <summary>Imports the access rights and the public folders of a Dovecot with the acl plug-in.</summary>
 [Trait("Group", "imports")]

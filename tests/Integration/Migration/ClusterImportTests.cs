@@ -4,7 +4,7 @@ using System.Text.Json;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Migration;
 
 /// <summary>Mail can be imported through any node, whichever node owns the mailbox.</summary>
 [Collection(nameof(SharedCluster))]

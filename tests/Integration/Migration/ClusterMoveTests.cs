@@ -6,7 +6,7 @@ using MailCluster.LoadTest.Ledgers;
 using MailCluster.LoadTest.Scenarios;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Migration;
 
 /// <summary>Moves a tenant between clusters on PostgreSQL with the commands of docs/moving.md, under load.</summary>
 [Collection(nameof(Serial))]

@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Migration;
 
 /// <summary>Imports accounts from a running Dovecot. IMAP must then show the same mail, each message once.</summary>
 [Trait("Group", "imports")]

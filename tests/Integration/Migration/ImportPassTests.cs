@@ -11,7 +11,7 @@ using MailKit.Security;
 using MimeKit;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Migration;
 
 /// <summary>A user keeps working on a real Dovecot, and each pass makes the mailbox here the same again.</summary>
 [Trait("Group", "imports")]

@@ -5,7 +5,7 @@ using System.Text.Json;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Migration;
 
 /// <summary>Imported mail keeps its bytes and the ids that clients know, and no message is duplicated.</summary>
 [Trait("Group", "imports")]

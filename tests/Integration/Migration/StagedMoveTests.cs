@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Migration;
 
 /// <summary>Moves a domain from Postfix and Dovecot with the commands of docs/moving.md, while mail arrives.</summary>
 [Trait("Group", "imports")]

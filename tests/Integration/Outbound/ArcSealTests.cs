@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Outgoing;
+namespace MailCluster.Integration.Outbound;
 
 /// <summary>Has dkimpy, an independent implementation, verify the ARC seals of forwarded mail (RFC 8617).</summary>
 [Trait("Group", "sending")]
@@ -169,7 +169,7 @@ public sealed class ArcSealTests(OutgoingNode fixture) : IClassFixture<OutgoingN
             "sh",
             [
                 "-c", "cd \"$0\" && exec \"$@\" <in >out", Path.GetDirectoryName(workplace.File("in"))!, Python,
-                Path.Combine(Programs.Root, "tests", "Integration", "Outgoing", "arc.py"), .. words,
+                Path.Combine(Programs.Root, "tests", "Integration", "Outbound", "arc.py"), .. words,
             ]);
         return File.ReadAllText(workplace.File("out"));
     }

@@ -3,7 +3,7 @@ using MailCluster.Integration.Support;
 using MailCluster.Testing.Dns;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Outbound;
 
 [Trait("Group", "cluster")]
 [Collection(nameof(Alone))]

@@ -7,7 +7,7 @@ using MailKit.Security;
 using MimeKit;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Outbound;
 
 /// <summary>A node whose users send to a Postfix, to smtp-sink and to another node.</summary>
 public sealed class OutboundClientHosts : IDisposable

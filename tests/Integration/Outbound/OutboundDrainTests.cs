@@ -2,7 +2,7 @@ using MailCluster.Integration.Support;
 using MailCluster.Shared;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Outbound;
 
 /// <summary>A node is stopped while a remote server is slow to answer the end of data.</summary>
 [Trait("Group", "cluster")]

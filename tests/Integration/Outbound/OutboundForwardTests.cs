@@ -1,7 +1,7 @@
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Outbound;
 
 /// <summary>Tests aliases that forward to remote servers, and the cases in which the server refuses to relay.</summary>
 [Trait("Group", "quick")]

@@ -5,7 +5,7 @@ using MailCluster.Integration.Support;
 using Npgsql;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Outbound;
 
 /// <summary>Outbound mail that a cluster has accepted eventually arrives, whatever happens to the nodes.</summary>
 [Collection(nameof(Alone))]

@@ -2,7 +2,7 @@ using System.Text.Json;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Outbound;
 
 /// <summary>Tests how an operator inspects and manages the outbound queue.</summary>
 [Trait("Group", "operations")]

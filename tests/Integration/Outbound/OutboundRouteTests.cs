@@ -1,7 +1,7 @@
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Outbound;
 
 /// <summary>Tests which server of a domain gets the mail, and the bounce when none does.</summary>
 [Trait("Group", "quick")]

@@ -5,7 +5,7 @@ using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Outbound;
 
 /// <summary>A node with routes and relay listeners, and a second node as its peer for logins and REQUIRETLS.</summary>
 public sealed class OutboundSettingsHosts : IDisposable

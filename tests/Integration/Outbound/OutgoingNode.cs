@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Outgoing;
+namespace MailCluster.Integration.Outbound;
 
 /// <summary>A node that sends to <see cref="OtherHosts"/>. Each test adds its own tenants.</summary>
 public sealed class OutgoingNode : IDisposable

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Outgoing;
+namespace MailCluster.Integration.Outbound;
 
 /// <summary>Tests stored sending limits, send-as grants and the hiding of client addresses on a running node.</summary>
 [Trait("Group", "sending")]

@@ -3,7 +3,7 @@ using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using Xunit;
 
-namespace MailCluster.Integration.Outgoing;
+namespace MailCluster.Integration.Outbound;
 
 /// <summary>Tests pools and limits on two nodes. Node N can send only from 127.0.N.0/24.</summary>
 [Trait("Group", "sending")]

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Outgoing;
+namespace MailCluster.Integration.Outbound;
 
 /// <summary>Tests from which address, and with which HELO name, a single node sends.</summary>
 [Trait("Group", "sending")]

@@ -2,7 +2,7 @@ using System.Text;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Outgoing;
+namespace MailCluster.Integration.Outbound;
 
 /// <summary>Tests under which names mail leaves a tenant (I12), and whose limit it uses (I13).</summary>
 [Trait("Group", "operations")]

@@ -3,7 +3,7 @@ using System.Text;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Pop3;
 
 /// <summary>Each real POP3 client fetches every message once, even if it leaves the mail on the server.</summary>
 [Trait("Group", "quick")]

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Pop3;
 
 /// <summary>
 /// Tests POP3 connection and login limits, at each limit and one above it, across listeners and protocols.

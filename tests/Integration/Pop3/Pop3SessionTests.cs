@@ -2,7 +2,7 @@ using System.Globalization;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Pop3;
 
 /// <summary>Tests concurrent POP3 sessions and unusual client behavior against the real program.</summary>
 [Trait("Group", "operations")]

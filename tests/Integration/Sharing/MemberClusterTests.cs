@@ -1,7 +1,7 @@
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.SharedLogins;
+namespace MailCluster.Integration.Sharing;
 
 [Collection(nameof(SharedCluster))]
 [Trait("Group", "cluster")]

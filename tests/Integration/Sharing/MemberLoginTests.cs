@@ -3,7 +3,7 @@ using MailCluster.Integration.Support;
 using MailKit.Security;
 using Xunit;
 
-namespace MailCluster.Integration.SharedLogins;
+namespace MailCluster.Integration.Sharing;
 
 /// <summary>Members open a shared mailbox with their own credentials.</summary>
 [Trait("Group", "operations")]

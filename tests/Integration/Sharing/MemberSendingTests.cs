@@ -7,7 +7,7 @@ using MailKit.Security;
 using MimeKit;
 using Xunit;
 
-namespace MailCluster.Integration.SharedLogins;
+namespace MailCluster.Integration.Sharing;
 
 /// <summary>Members send as a shared mailbox.</summary>
 [Trait("Group", "sending")]

@@ -1,7 +1,7 @@
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Sharing;
 
 [Trait("Group", "operations")]
 public sealed class SharedMailboxConversionTests

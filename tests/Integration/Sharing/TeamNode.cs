@@ -1,14 +1,14 @@
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
-using MailCluster.Integration.Outgoing;
+using MailCluster.Integration.Outbound;
 using MailCluster.Integration.Support;
 using MailKit;
 using MailKit.Net.Imap;
 using MailKit.Security;
 using Xunit;
 
-namespace MailCluster.Integration.SharedLogins;
+namespace MailCluster.Integration.Sharing;
 
 /// <summary>A node with all four mail protocols. Each test adds a tenant with the shared mailbox info@.</summary>
 public sealed class TeamNode : IDisposable

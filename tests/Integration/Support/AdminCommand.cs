@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands;
+using MailCluster.Integration.Migration;
 using Xunit;
 
 namespace MailCluster.Integration.Support;

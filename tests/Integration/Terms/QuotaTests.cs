@@ -4,7 +4,7 @@ using MailCluster.Integration.Support;
 using MimeKit;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Terms;
 
 /// <summary>Tests quotas, quota warnings and retention on the real program, set through its command line.</summary>
 [Trait("Group", "operations")]

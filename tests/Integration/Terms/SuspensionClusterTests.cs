@@ -2,7 +2,7 @@ using System.Text;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Terms;
 
 [Collection(nameof(SharedCluster))]
 [Trait("Group", "cluster")]

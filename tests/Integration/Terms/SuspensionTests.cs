@@ -3,7 +3,7 @@ using System.Text.Json;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Terms;
 
 /// <summary>Suspension and removal stop forwarding, automatic replies and mail that is already in the queue.</summary>
 [Trait("Group", "operations")]

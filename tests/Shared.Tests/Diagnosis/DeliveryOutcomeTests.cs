@@ -1,7 +1,8 @@
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Tracing;
 using Xunit;
 
-namespace MailCluster.Shared.Tests.Tracing;
+namespace MailCluster.Shared.Tests.Diagnosis;
 
 public sealed class DeliveryOutcomeTests
 {

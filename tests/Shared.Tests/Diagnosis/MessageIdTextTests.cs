@@ -1,8 +1,8 @@
 using System.Text;
-using MailCluster.Shared.Tracing;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using Xunit;
 
-namespace MailCluster.Shared.Tests.Tracing;
+namespace MailCluster.Shared.Tests.Diagnosis;
 
 public sealed class MessageIdTextTests
 {

@@ -1,7 +1,7 @@
 using MailCluster.Shared.Tracing;
 using Xunit;
 
-namespace MailCluster.Shared.Tests.Tracing;
+namespace MailCluster.Shared.Tests.Diagnosis;
 
 public sealed class TraceBlockTests
 {

@@ -1,4 +1,4 @@
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores;
 

@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Diagnosis;
+using MailCluster.Actors.Diagnosis.MessageTrace;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging;
 

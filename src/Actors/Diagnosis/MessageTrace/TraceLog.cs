@@ -1,8 +1,9 @@
 using System.Globalization;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging;
 
-namespace MailCluster.Actors.Tracing;
+namespace MailCluster.Actors.Diagnosis.MessageTrace;
 
 internal static partial class TraceLog
 {

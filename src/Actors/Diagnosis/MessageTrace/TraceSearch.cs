@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Diagnosis.MessageTrace;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging;
 

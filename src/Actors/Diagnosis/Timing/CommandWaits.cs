@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 
-namespace MailCluster.Actors.Timing;
+namespace MailCluster.Actors.Diagnosis.Timing;
 
 /// <summary>
 /// Divides the time of one client command among the things that it waits for (decision 97). The instance flows with the

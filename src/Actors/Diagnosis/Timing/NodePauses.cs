@@ -1,4 +1,4 @@
-namespace MailCluster.Actors.Timing;
+namespace MailCluster.Actors.Diagnosis.Timing;
 
 /// <summary>
 /// Notices when this node does not run, because it is stopped, throttled, swapped out or collecting garbage. Without

@@ -1,4 +1,4 @@
-namespace MailCluster.Actors.Timing;
+namespace MailCluster.Actors.Diagnosis.Timing;
 
 /// <summary>
 /// What a command can wait for. When waits overlap, the time counts for the one that comes last in this list. A

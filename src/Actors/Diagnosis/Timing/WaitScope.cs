@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Actors.Timing;
+namespace MailCluster.Actors.Diagnosis.Timing;
 
 /// <summary>Names the filter or the node that a command waits for. Both have their default if it is neither.</summary>
 internal readonly record struct WaitTarget(string? Filter = null, NodePeer Node = default);

@@ -1,10 +1,10 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
-using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 
-namespace MailCluster.Actors.Sharing;
+namespace MailCluster.Actors.Mailboxes.Access;
 
 /// <summary>The services that every <see cref="MailboxAccess"/> of a node uses.</summary>
 internal sealed record AccessDependencies(

@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Emails;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sharing;
 
-namespace MailCluster.Actors.Sharing;
+namespace MailCluster.Actors.Mailboxes.Access;
 
 /// <summary>
 /// A mailbox as one caller may see it during one JMAP request. Its Emails, threads, counts and states leave out the

@@ -1,9 +1,10 @@
-using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
 
-namespace MailCluster.Actors.Sharing;
+namespace MailCluster.Actors.Mailboxes.Access;
 
 /// <summary>This part opens mailboxes as JMAP accounts.</summary>
 internal sealed partial class MailboxAccess

@@ -5,7 +5,7 @@ using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sharing;
 
-namespace MailCluster.Actors.Sharing;
+namespace MailCluster.Actors.Mailboxes.Access;
 
 /// <summary>This part appends, copies, moves, flags and removes messages, and changes folders.</summary>
 internal sealed partial class MailboxAccess

@@ -5,7 +5,7 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sharing;
 
-namespace MailCluster.Actors.Sharing;
+namespace MailCluster.Actors.Mailboxes.Access;
 
 /// <summary>This part changes messages and folders that the caller names by id, without a selected folder.</summary>
 internal sealed partial class MailboxAccess

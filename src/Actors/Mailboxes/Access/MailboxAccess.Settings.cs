@@ -1,8 +1,9 @@
+using MailCluster.Actors.Sharing;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sharing;
 
-namespace MailCluster.Actors.Sharing;
+namespace MailCluster.Actors.Mailboxes.Access;
 
 /// <summary>This part reads and changes what describes a folder: its grants, its annotations and its quota.</summary>
 internal sealed partial class MailboxAccess

@@ -1,11 +1,12 @@
 using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Sharing;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sharing;
 
-namespace MailCluster.Actors.Sharing;
+namespace MailCluster.Actors.Mailboxes.Access;
 
 /// <summary>
 /// Gives an IMAP session or a JMAP request the folders that its user may use: those of the mailbox that was opened at

@@ -4,7 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Actors.Sharing;
+namespace MailCluster.Actors.Mailboxes.Access;
 
 /// <summary>
 /// Moves messages from one mailbox to another. Two nodes may own the mailboxes, so it takes two commits: the originals

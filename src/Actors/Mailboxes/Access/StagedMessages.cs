@@ -3,7 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Actors.Sharing;
+namespace MailCluster.Actors.Mailboxes.Access;
 
 /// <summary>A message that a client has uploaded, and that is in no folder yet.</summary>
 internal interface IStagedMessage : IDisposable

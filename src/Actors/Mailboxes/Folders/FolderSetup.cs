@@ -1,9 +1,9 @@
-using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Actors.Delivery;
+namespace MailCluster.Actors.Mailboxes.Folders;
 
 /// <summary>
 /// Creates the folders that an import or a junk message needs. A mailbox's special folders are created on first need,

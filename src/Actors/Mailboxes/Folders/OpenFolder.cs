@@ -1,5 +1,5 @@
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 

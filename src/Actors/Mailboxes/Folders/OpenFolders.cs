@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;

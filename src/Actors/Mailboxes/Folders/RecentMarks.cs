@@ -1,4 +1,4 @@
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Runtime;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 

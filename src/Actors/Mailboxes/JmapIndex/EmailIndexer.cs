@@ -1,12 +1,12 @@
 using System.Security.Cryptography;
-using MailCluster.Actors.Delivery;
-using MailCluster.Actors.Expiry;
+using MailCluster.Actors.ColdMail;
+using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Runtime;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Emails;
 using MailCluster.Shared.Sasl;
 
-namespace MailCluster.Actors.Sharing;
+namespace MailCluster.Actors.Mailboxes.JmapIndex;
 
 /// <summary>
 /// Brings the JMAP index of a mailbox up to date when a request needs it, in short transactions (decision 89). Any

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Mailboxes.Access;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Emails;
 
-namespace MailCluster.Actors.Sharing;
+namespace MailCluster.Actors.Mailboxes.JmapIndex;
 
 /// <summary>
 /// Reads the Emails and threads of a <see cref="MailAccount"/>, and records whether the mailbox had changed by then.

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Sharing;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Emails;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Actors.Sharing;
+namespace MailCluster.Actors.Mailboxes.JmapIndex;
 
 /// <summary>A mailbox and a reader's grants on it, from one snapshot, so that a rename cannot lend rights.</summary>
 internal sealed record AccountSnapshot(

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using MailCluster.Actors.Translations;
 using MailCluster.Shared;
+using MailCluster.Shared.Text;
 using MailCluster.Shared.Translations;
 using MimeKit;
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using MailCluster.Shared.Smtp.Grammar;
+using MailCluster.Shared.Text;
 using MimeKit.Utils;
 
 namespace MailCluster.Actors.Outbound.Reports;

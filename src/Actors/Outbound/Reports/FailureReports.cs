@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Shared.Sending;
+using MailCluster.Shared.Text;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Outbound.Reports;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
+using MailCluster.Shared.Text;
 using MailCluster.Shared.Translations;
 
 namespace MailCluster.Actors.Outbound.Reports;

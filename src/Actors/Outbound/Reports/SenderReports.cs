@@ -1,18 +1,17 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Translations;
-using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Smtp;
-using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Outbound.Reports;

@@ -1,9 +1,9 @@
 using System.CommandLine;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Users;
 
-namespace MailCluster.Admin.Administrators;
+namespace MailCluster.Admin.Access.Administrators;
 
 /// <summary>The "admin" commands.</summary>
 internal static class AdministratorCommand

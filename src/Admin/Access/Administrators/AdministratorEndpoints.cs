@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Administrators;
+namespace MailCluster.Admin.Access.Administrators;
 
 /// <summary>The routes of <see cref="AdministratorOperations"/>.</summary>
 internal static class AdministratorEndpoints

@@ -1,11 +1,11 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Admin.Access.WaysIn;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.WaysIn;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Administrators;
+namespace MailCluster.Admin.Access.Administrators;
 
 internal sealed record AdministratorView(
     string Name,

@@ -1,13 +1,15 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Access.PasswordRules;
+using MailCluster.Admin.Access.WaysIn;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.PasswordRules;
-using MailCluster.Admin.Sending;
-using MailCluster.Admin.WaysIn;
+using MailCluster.Admin.Outbound.SendingLimits;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Migration;
 
-namespace MailCluster.Admin.Administrators;
+namespace MailCluster.Admin.Access.Administrators;
 
 /// <summary>
 /// Manages the people who log in to the console as host administrator, tenant administrator or help desk.

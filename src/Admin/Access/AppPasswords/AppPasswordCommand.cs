@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Domains.ClientDiscovery;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.AppPasswords;
+namespace MailCluster.Admin.Access.AppPasswords;
 
 /// <summary>The "app-password" commands, which manage per-device passwords.</summary>
 internal static class AppPasswordCommand

@@ -2,7 +2,7 @@ using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.AppPasswords;
+namespace MailCluster.Admin.Access.AppPasswords;
 
 /// <summary>The routes of <see cref="AppPasswordOperations"/>.</summary>
 internal static class AppPasswordEndpoints

@@ -1,11 +1,11 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Domains.ClientDiscovery;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.SharedMailboxes;
+using MailCluster.Admin.Sharing.SharedMailboxes;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Admin.AppPasswords;
+namespace MailCluster.Admin.Access.AppPasswords;
 
 /// <summary>Manages app passwords: one password per device, each of which can be revoked on its own.</summary>
 internal sealed class AppPasswordOperations(

@@ -3,7 +3,7 @@ using System.Globalization;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Audit;
+namespace MailCluster.Admin.Access.Audit;
 
 /// <summary>The "audit" command.</summary>
 internal static class AuditCommand

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Audit;
+namespace MailCluster.Admin.Access.Audit;
 
 /// <summary>The route of <see cref="AuditOperations"/>.</summary>
 internal static class AuditEndpoints

@@ -5,7 +5,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Audit;
+namespace MailCluster.Admin.Access.Audit;
 
 internal sealed record AuditView(
     long Id,

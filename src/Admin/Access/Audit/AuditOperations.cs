@@ -1,10 +1,10 @@
 using System.Globalization;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sending;
+using MailCluster.Admin.Outbound.SendingLimits;
 using MailCluster.Frontend.Admin;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Admin.Audit;
+namespace MailCluster.Admin.Access.Audit;
 
 /// <summary>Reads the audit log. A tenant sees its own entries, and a user those about the user's mailbox.</summary>
 internal sealed class AuditOperations(CallerDirectory lookup, AuditLog log)

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Jobs;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Admin.Audit;
+namespace MailCluster.Admin.Access.Audit;
 
 /// <summary>The retention limits of the audit log.</summary>
 internal sealed record AuditLimits(TimeSpan KeepFor, int PerTenantMax)

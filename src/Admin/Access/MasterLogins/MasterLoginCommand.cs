@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.MasterLogins;
+namespace MailCluster.Admin.Access.MasterLogins;
 
 /// <summary>The "master-login" commands.</summary>
 internal static class MasterLoginCommand

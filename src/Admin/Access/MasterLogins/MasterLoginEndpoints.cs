@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.MasterLogins;
+namespace MailCluster.Admin.Access.MasterLogins;
 
 /// <summary>The routes of <see cref="MasterLoginOperations"/>.</summary>
 internal static class MasterLoginEndpoints

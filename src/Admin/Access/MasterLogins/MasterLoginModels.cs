@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.MasterLogins;
+namespace MailCluster.Admin.Access.MasterLogins;
 
 internal sealed record MasterLoginView(
     [property: Description("A user who may open every mailbox of the tenant")] string Address);

@@ -1,10 +1,10 @@
-using MailCluster.Admin.Containment;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Terms.Containment;
 using MailCluster.Frontend.Admin;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.MasterLogins;
+namespace MailCluster.Admin.Access.MasterLogins;
 
 /// <summary>Manages the users who may open the other mailboxes of their tenant with their own password.</summary>
 internal sealed class MasterLoginOperations(CallerDirectory lookup, MasterLoginStore store, SetUpStore setUp)

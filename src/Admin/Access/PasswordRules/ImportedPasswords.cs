@@ -2,7 +2,7 @@ using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Admin.PasswordRules;
+namespace MailCluster.Admin.Access.PasswordRules;
 
 /// <summary>Applies the password rule to the clear-text passwords of an import, before they are hashed.</summary>
 internal static class ImportedPasswords

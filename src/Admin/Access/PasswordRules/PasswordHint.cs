@@ -1,6 +1,6 @@
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Admin.PasswordRules;
+namespace MailCluster.Admin.Access.PasswordRules;
 
 /// <summary>The part of the password rule that is public, because invited people need it before a login.</summary>
 internal sealed class PasswordHint(PasswordRuleStore store)

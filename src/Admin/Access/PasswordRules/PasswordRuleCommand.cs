@@ -2,7 +2,7 @@ using System.CommandLine;
 using MailCluster.Admin.Commands;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Admin.PasswordRules;
+namespace MailCluster.Admin.Access.PasswordRules;
 
 /// <summary>The "password-rule" commands.</summary>
 internal static class PasswordRuleCommand

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.PasswordRules;
+namespace MailCluster.Admin.Access.PasswordRules;
 
 /// <summary>The routes of <see cref="PasswordRuleOperations"/>.</summary>
 internal static class PasswordRuleEndpoints

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Admin.PasswordRules;
+namespace MailCluster.Admin.Access.PasswordRules;
 
 internal sealed record NewPasswordRule([property: Description("In characters, from 8 to 20")] int MinLength);
 

@@ -1,11 +1,11 @@
 using MailCluster.Actors.Accounts.Foreign;
+using MailCluster.Admin.Access.SealedPasswords;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sealing;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Admin.PasswordRules;
+namespace MailCluster.Admin.Access.PasswordRules;
 
 /// <summary>
 /// Manages and applies the password rule. It always binds people in the console. A token only gets a warning until the

@@ -10,9 +10,10 @@ using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Translations;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Recovery;
+namespace MailCluster.Admin.Access.Recovery;
 
 /// <summary>The browser of somebody who asks for mail about their own account.</summary>
 internal sealed record Requester(IPAddress Client, string?[] Languages)

@@ -1,12 +1,13 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.Accounts.Onboarding;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Smtp;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Recovery;
+namespace MailCluster.Admin.Access.Recovery;
 
 /// <summary>An address that may get a person's links, and the one mailbox or remote recipient behind it.</summary>
 internal sealed record LinkTarget(RecoveryAddress Address, RecipientVerdict.Local Route);

@@ -1,8 +1,9 @@
-using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.Accounts.Onboarding;
 using MailCluster.Admin.Operations;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Recovery;
+namespace MailCluster.Admin.Access.Recovery;
 
 /// <summary>
 /// Lets a billing panel open the console for its customer. A link replaces the password, and nothing else. Only the

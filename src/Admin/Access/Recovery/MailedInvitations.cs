@@ -1,11 +1,12 @@
-using MailCluster.Admin.Administrators;
-using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.Access.Administrators;
+using MailCluster.Admin.Access.WaysIn;
+using MailCluster.Admin.Accounts.Onboarding;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.WaysIn;
 using MailCluster.Shared.Sending;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Recovery;
+namespace MailCluster.Admin.Access.Recovery;
 
 /// <summary>Mails an invitation. The caller never sees the link, so using it proves the address.</summary>
 internal sealed class MailedInvitations(

@@ -1,12 +1,14 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.Accounts.Onboarding;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sending;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Recovery;
+namespace MailCluster.Admin.Access.Recovery;
 
 /// <summary>Lets people who have forgotten their password choose a new one through their recovery address.</summary>
 internal sealed class PasswordResets(

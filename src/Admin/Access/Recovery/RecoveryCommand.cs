@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Recovery;
+namespace MailCluster.Admin.Access.Recovery;
 
 /// <summary>The "recovery" commands, and "mail-invitation" and "login-link" for users and administrators.</summary>
 internal static class RecoveryCommand

@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using MailCluster.Actors;
 using MailCluster.Shared.Sending;
 
-namespace MailCluster.Admin.Recovery;
+namespace MailCluster.Admin.Access.Recovery;
 
 internal sealed class RecoveryMetrics(IMeterFactory meters)
 {

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Recovery;
+namespace MailCluster.Admin.Access.Recovery;
 
 /// <summary>Names a user or an administrator. The two can have the same name.</summary>
 internal readonly record struct LoginName(string Name, bool IsAdministrator = false)

@@ -1,10 +1,11 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.Accounts.Onboarding;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Sending;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Recovery;
+namespace MailCluster.Admin.Access.Recovery;
 
 /// <summary>Manages recovery addresses. The console asks people for their password before they change theirs.</summary>
 internal sealed class RecoveryOperations(

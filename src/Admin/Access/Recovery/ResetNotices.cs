@@ -3,9 +3,9 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Sending;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Recovery;
+namespace MailCluster.Admin.Access.Recovery;
 
 /// <summary>Tells the readers of a mailbox that its password was reset through the recovery address.</summary>
 internal sealed class ResetNotices(

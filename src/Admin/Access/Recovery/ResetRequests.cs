@@ -2,7 +2,7 @@ using System.Net;
 using MailCluster.Actors.Runtime;
 using MailCluster.Shared;
 
-namespace MailCluster.Admin.Recovery;
+namespace MailCluster.Admin.Access.Recovery;
 
 /// <summary>
 /// Answers each request for a reset link after the same pause, however long its work takes and whether or not it fails.

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using MailCluster.Shared.Scim;
 
-namespace MailCluster.Admin.Scim;
+namespace MailCluster.Admin.Access.Scim;
 
 /// <summary>Writes the JSON of resources, lists, errors and discovery (RFC 7643).</summary>
 internal static class ScimDocuments

@@ -1,12 +1,12 @@
 using System.Text.Json.Nodes;
-using MailCluster.Admin.Groups;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Sharing.Groups;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Scim;
+using MailCluster.Storage.Stores.Access.SingleSignOn;
 using MailCluster.Storage.Stores.Sharing;
-using MailCluster.Storage.Stores.SingleSignOn;
 
-namespace MailCluster.Admin.Scim;
+namespace MailCluster.Admin.Access.Scim;
 
 /// <summary>Serves /Groups. A request is applied whole or not at all.</summary>
 internal sealed class ScimGroups(ScimStore store, GroupOperations groups) : IScimResources

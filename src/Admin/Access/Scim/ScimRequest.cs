@@ -5,7 +5,7 @@ using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Shared.Scim;
 
-namespace MailCluster.Admin.Scim;
+namespace MailCluster.Admin.Access.Scim;
 
 /// <summary>An authenticated request.</summary>
 /// <param name="BaseUrl">The URL of the SCIM service, without a slash at the end.</param>

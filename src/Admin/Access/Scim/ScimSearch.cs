@@ -2,9 +2,9 @@ using System.Globalization;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Shared.Scim;
-using MailCluster.Storage.Stores.SingleSignOn;
+using MailCluster.Storage.Stores.Access.SingleSignOn;
 
-namespace MailCluster.Admin.Scim;
+namespace MailCluster.Admin.Access.Scim;
 
 /// <summary>Turns the comparisons of a filter into one query. An unknown attribute gives null.</summary>
 internal static class ScimSearch

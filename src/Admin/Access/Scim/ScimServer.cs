@@ -8,14 +8,14 @@ using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Scim;
 using MailCluster.Shared.Tokens;
 using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.SingleSignOn;
+using MailCluster.Storage.Stores.Access.SingleSignOn;
 using Microsoft.AspNetCore.Diagnostics;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using BadHttpRequestException = Microsoft.AspNetCore.Http.BadHttpRequestException;
 
-namespace MailCluster.Admin.Scim;
+namespace MailCluster.Admin.Access.Scim;
 
 /// <summary>Serves SCIM 2.0 (RFC 7644) on the web listeners. An API token names the tenant.</summary>
 internal sealed class ScimServer(BearerTokens tokens, CallerDirectory lookup, ScimUsers users, ScimGroups groups)

@@ -1,15 +1,16 @@
-using MailCluster.Admin.Names;
+using MailCluster.Admin.Accounts.Names;
+using MailCluster.Admin.Accounts.References;
+using MailCluster.Admin.Accounts.Renames;
+using MailCluster.Admin.Accounts.Users;
+using MailCluster.Admin.Mailboxes.Removed;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.References;
-using MailCluster.Admin.Removed;
-using MailCluster.Admin.Renames;
-using MailCluster.Admin.Users;
 using MailCluster.Shared.Scim;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.SingleSignOn;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Access.SingleSignOn;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
-namespace MailCluster.Admin.Scim;
+namespace MailCluster.Admin.Access.Scim;
 
 /// <summary>Serves /Users. A request is applied whole or not at all, but a deactivation always is.</summary>
 internal sealed class ScimUsers(

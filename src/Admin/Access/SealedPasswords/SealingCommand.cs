@@ -2,7 +2,7 @@ using System.CommandLine;
 using MailCluster.Admin.Commands;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Sealing;
+namespace MailCluster.Admin.Access.SealedPasswords;
 
 /// <summary>The "passwords" commands.</summary>
 internal static class SealingCommand

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Sealing;
+namespace MailCluster.Admin.Access.SealedPasswords;
 
 /// <summary>The routes of <see cref="SealingOperations"/>.</summary>
 internal static class SealingEndpoints

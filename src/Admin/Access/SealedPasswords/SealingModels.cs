@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Sealing;
+namespace MailCluster.Admin.Access.SealedPasswords;
 
 internal sealed record SealingView(
     [property: Description("unsealed, sealing, sealed or unsealing")] string State,

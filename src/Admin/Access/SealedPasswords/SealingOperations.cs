@@ -1,8 +1,9 @@
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Admin.Operations;
+using MailCluster.Storage.SealedPasswords;
 using MailCluster.Storage.Secrets;
 
-namespace MailCluster.Admin.Sealing;
+namespace MailCluster.Admin.Access.SealedPasswords;
 
 /// <summary>Turns the sealing of stored passwords on and off. A job then converts the existing ones.</summary>
 internal sealed class SealingOperations(PasswordSealing sealing, SecretProtector secrets)

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using OtpNet;
 
-namespace MailCluster.Admin.SecondFactors;
+namespace MailCluster.Admin.Access.SecondFactors;
 
 /// <summary>Creates and checks TOTP codes (RFC 6238: SHA-1, 6 digits, 30 s) and recovery codes.</summary>
 internal static class OneTimeCodes

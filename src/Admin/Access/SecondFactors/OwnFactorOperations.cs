@@ -3,8 +3,10 @@ using System.Security.Cryptography;
 using MailCluster.Admin.Operations;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.SecondFactors;
+namespace MailCluster.Admin.Access.SecondFactors;
 
 /// <summary>
 /// Lets a person set up and use their own second factors. It has no routes, because a token is not a person.

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.SecondFactors;
+namespace MailCluster.Admin.Access.SecondFactors;
 
 /// <summary>The "second-factor" commands.</summary>
 internal static class SecondFactorCommand

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.SecondFactors;
+namespace MailCluster.Admin.Access.SecondFactors;
 
 /// <summary>The routes of <see cref="SecondFactorOperations"/>.</summary>
 internal static class SecondFactorEndpoints

@@ -1,9 +1,9 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Administrators;
+using MailCluster.Admin.Access.Administrators;
 using MailCluster.Admin.Operations;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Admin.SecondFactors;
+namespace MailCluster.Admin.Access.SecondFactors;
 
 /// <summary>Shows and resets the second factors of other people, and sets a tenant's requirement.</summary>
 internal sealed class SecondFactorOperations(

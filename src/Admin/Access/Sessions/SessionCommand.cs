@@ -2,7 +2,7 @@ using System.CommandLine;
 using MailCluster.Admin.Commands;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Sessions;
+namespace MailCluster.Admin.Access.Sessions;
 
 internal static class SessionCommand
 {

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Sessions;
+namespace MailCluster.Admin.Access.Sessions;
 
 /// <summary>The routes of <see cref="SessionOperations"/>.</summary>
 internal static class SessionEndpoints

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Sessions;
+namespace MailCluster.Admin.Access.Sessions;
 
 internal sealed record SessionView(
     [property: Description("Identifies the session for endSession")] string Id,

@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Text.Json;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Nodes;
 using MailCluster.Admin.Operations;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Admin.Sessions;
+namespace MailCluster.Admin.Access.Sessions;
 
 /// <summary>Lists and ends the mail sessions of a user on all nodes.</summary>
 internal sealed class SessionOperations(

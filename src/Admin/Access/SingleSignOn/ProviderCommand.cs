@@ -1,8 +1,8 @@
 using System.CommandLine;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Users;
 
-namespace MailCluster.Admin.SingleSignOn;
+namespace MailCluster.Admin.Access.SingleSignOn;
 
 /// <summary>The "sso" command.</summary>
 internal static class ProviderCommand

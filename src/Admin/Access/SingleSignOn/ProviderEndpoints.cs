@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.SingleSignOn;
+namespace MailCluster.Admin.Access.SingleSignOn;
 
 /// <summary>The routes of <see cref="ProviderOperations"/>.</summary>
 internal static class ProviderEndpoints

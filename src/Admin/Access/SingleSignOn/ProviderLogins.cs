@@ -2,9 +2,9 @@ using MailCluster.Admin.Operations;
 using MailCluster.Intake.SingleSignOn;
 using MailCluster.Remote.OpenId;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores.SingleSignOn;
+using MailCluster.Storage.Stores.Access.SingleSignOn;
 
-namespace MailCluster.Admin.SingleSignOn;
+namespace MailCluster.Admin.Access.SingleSignOn;
 
 /// <summary>A console login that has left for the provider.</summary>
 /// <param name="Owner">The id of the provider's tenant, or 0 for the host.</param>

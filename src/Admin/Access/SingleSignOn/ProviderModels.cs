@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.SingleSignOn;
+namespace MailCluster.Admin.Access.SingleSignOn;
 
 internal sealed record ProviderRequest(
     [property: Description("The provider's issuer URL. A missing field keeps its value, and an empty one is cleared")]

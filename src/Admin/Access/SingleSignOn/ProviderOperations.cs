@@ -1,16 +1,16 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Access.Scim;
+using MailCluster.Admin.Domains.ClientDiscovery;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Scim;
 using MailCluster.Intake.SingleSignOn;
 using MailCluster.Remote.OpenId;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.SingleSignOn;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Access.SingleSignOn;
 
-namespace MailCluster.Admin.SingleSignOn;
+namespace MailCluster.Admin.Access.SingleSignOn;
 
 /// <summary>Manages the login providers. Without a tenant, an operation concerns the caller's own.</summary>
 internal sealed class ProviderOperations(

@@ -5,7 +5,7 @@ using MailCluster.Remote.Routing;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Tokens;
 
-namespace MailCluster.Admin.SingleSignOn;
+namespace MailCluster.Admin.Access.SingleSignOn;
 
 /// <summary>Applies a request to the settings of a login provider, and checks the result.</summary>
 internal static class ProviderRules

@@ -1,6 +1,6 @@
 using MailCluster.Remote.OpenId;
 
-namespace MailCluster.Admin.SingleSignOn;
+namespace MailCluster.Admin.Access.SingleSignOn;
 
 /// <summary>
 /// Explains what is wrong with the set-up of a login provider. It sends each request of a login through the login's own

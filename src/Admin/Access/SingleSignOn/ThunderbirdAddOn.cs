@@ -2,11 +2,11 @@ using System.IO.Compression;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using MailCluster.Actors.Accounts;
-using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Domains.ClientDiscovery;
 using MailCluster.Admin.Operations;
 using MailCluster.Remote.OpenId;
 
-namespace MailCluster.Admin.SingleSignOn;
+namespace MailCluster.Admin.Access.SingleSignOn;
 
 /// <summary>
 /// Makes the add-on that tells Thunderbird about a tenant's provider. It is a ZIP file with a manifest and no code.

@@ -3,7 +3,7 @@ using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Admin.Tokens;
+namespace MailCluster.Admin.Access.Tokens;
 
 /// <summary>The "token" commands.</summary>
 internal static class TokenCommand

@@ -2,7 +2,7 @@ using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using Microsoft.AspNetCore.Http.HttpResults;
 
-namespace MailCluster.Admin.Tokens;
+namespace MailCluster.Admin.Access.Tokens;
 
 /// <summary>The routes of <see cref="TokenOperations"/>.</summary>
 internal static class TokenEndpoints

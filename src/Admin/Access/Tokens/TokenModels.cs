@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Tokens;
+namespace MailCluster.Admin.Access.Tokens;
 
 internal sealed record TokenView(
     string Name,

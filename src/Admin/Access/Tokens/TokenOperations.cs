@@ -1,10 +1,10 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sending;
+using MailCluster.Admin.Outbound.SendingLimits;
 using MailCluster.Frontend.Admin;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Admin.Tokens;
+namespace MailCluster.Admin.Access.Tokens;
 
 /// <summary>
 /// Manages API tokens. A token never has a stronger role, a wider reach or a longer life than its creator.

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.WaysIn;
+namespace MailCluster.Admin.Access.WaysIn;
 
 /// <summary>The routes of <see cref="WayInOperations"/>.</summary>
 internal static class WayInEndpoints

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.WaysIn;
+namespace MailCluster.Admin.Access.WaysIn;
 
 internal sealed record WayInView(
     [property: Description(

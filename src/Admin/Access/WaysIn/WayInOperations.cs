@@ -1,13 +1,15 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Access.Recovery;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Queue;
-using MailCluster.Admin.Recovery;
+using MailCluster.Admin.Outbound.Queue;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Sending;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.WaysIn;
+namespace MailCluster.Admin.Access.WaysIn;
 
 /// <summary>Shows and ends the ways into an account that a new password leaves open.</summary>
 internal sealed class WayInOperations(LinkRules rules, WayInStore store, ContainmentStore queued, QueueWrites queue)

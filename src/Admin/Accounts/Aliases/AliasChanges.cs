@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Groups;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Sharing.Groups;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Aliases;
+namespace MailCluster.Admin.Accounts.Aliases;
 
 /// <summary>Changes the targets of an existing alias.</summary>
 internal sealed class AliasChanges(

@@ -1,12 +1,12 @@
 using System.CommandLine;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.Provisioning;
+using MailCluster.Admin.Accounts.References;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Provisioning;
-using MailCluster.Admin.References;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Aliases;
+namespace MailCluster.Admin.Accounts.Aliases;
 
 internal static class AliasCommand
 {

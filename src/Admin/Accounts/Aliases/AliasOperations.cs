@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Groups;
+using MailCluster.Admin.Accounts.References;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.References;
+using MailCluster.Admin.Sharing.Groups;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Aliases;
+namespace MailCluster.Admin.Accounts.Aliases;
 
 internal sealed class AliasOperations(
     CallerDirectory lookup, IDirectoryStore directory, AliasTargets aliasTargets, ReferenceOperations references)

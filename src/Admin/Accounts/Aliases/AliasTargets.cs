@@ -4,7 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Smtp;
 
-namespace MailCluster.Admin.Aliases;
+namespace MailCluster.Admin.Accounts.Aliases;
 
 /// <summary>Checks the targets of an alias, of forwarding or of an imported alias.</summary>
 internal sealed class AliasTargets(AccountDirectory accounts, OutboundOptions outbound)

@@ -1,6 +1,6 @@
 using NodaTime;
 
-namespace MailCluster.Admin.AutoReplies;
+namespace MailCluster.Admin.Accounts.AutoReplies;
 
 /// <summary>Converts between instants and local time. It does not need the time zone files of the system.</summary>
 internal sealed class LocalDays(DateTimeZone zone)

@@ -3,7 +3,7 @@ using System.Globalization;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.AutoReplies;
+namespace MailCluster.Admin.Accounts.AutoReplies;
 
 /// <summary>The "user reply" command.</summary>
 internal static class ReplyCommand

@@ -2,7 +2,7 @@ using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.AutoReplies;
+namespace MailCluster.Admin.Accounts.AutoReplies;
 
 /// <summary>The routes of <see cref="ReplyOperations"/>.</summary>
 internal static class ReplyEndpoints

@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.AutoReplies;
+namespace MailCluster.Admin.Accounts.AutoReplies;
 
 internal sealed record ReplyState(bool Enabled);
 

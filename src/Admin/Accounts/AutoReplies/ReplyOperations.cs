@@ -4,7 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.AutoReplies;
+namespace MailCluster.Admin.Accounts.AutoReplies;
 
 /// <summary>Manages out-of-office replies (RFC 3834).</summary>
 internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore replies)

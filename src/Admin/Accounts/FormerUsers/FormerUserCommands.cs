@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.FormerUsers;
+namespace MailCluster.Admin.Accounts.FormerUsers;
 
 /// <summary>The commands "user former" and "user forget".</summary>
 internal static class FormerUserCommands

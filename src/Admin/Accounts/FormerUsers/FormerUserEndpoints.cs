@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.FormerUsers;
+namespace MailCluster.Admin.Accounts.FormerUsers;
 
 /// <summary>The routes of <see cref="FormerUserOperations"/>.</summary>
 internal static class FormerUserEndpoints

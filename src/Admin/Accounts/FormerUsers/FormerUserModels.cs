@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.FormerUsers;
+namespace MailCluster.Admin.Accounts.FormerUsers;
 
 internal sealed record FormerUserView(
     [property: Description("The permanent id")] string Id,

@@ -3,8 +3,9 @@ using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.FormerUsers;
+namespace MailCluster.Admin.Accounts.FormerUsers;
 
 /// <summary>Lists and forgets the identities of removed users, whom single sign-on links to no other login.</summary>
 internal sealed class FormerUserOperations(CallerDirectory lookup, FormerUserStore store)

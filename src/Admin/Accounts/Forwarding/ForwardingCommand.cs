@@ -2,7 +2,7 @@ using System.CommandLine;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Forwarding;
+namespace MailCluster.Admin.Accounts.Forwarding;
 
 /// <summary>The "user forward" command.</summary>
 internal static class ForwardingCommand

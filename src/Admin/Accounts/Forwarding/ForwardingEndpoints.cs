@@ -2,7 +2,7 @@ using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Forwarding;
+namespace MailCluster.Admin.Accounts.Forwarding;
 
 /// <summary>The routes of <see cref="ForwardingOperations"/>.</summary>
 internal static class ForwardingEndpoints

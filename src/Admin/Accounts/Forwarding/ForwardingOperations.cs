@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Aliases;
+using MailCluster.Admin.Accounts.Aliases;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Forwarding;
+namespace MailCluster.Admin.Accounts.Forwarding;
 
 /// <summary>
 /// Manages the forwarding of a user's mail. Forwarding is an alias with the user's own address, which takes precedence

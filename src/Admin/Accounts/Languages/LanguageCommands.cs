@@ -3,7 +3,7 @@ using MailCluster.Actors.Translations;
 using MailCluster.Admin.Commands;
 using MailCluster.Shared.Translations;
 
-namespace MailCluster.Admin.Languages;
+namespace MailCluster.Admin.Accounts.Languages;
 
 /// <summary>The commands "user language", "tenant language" and "language". The last one needs no node.</summary>
 internal static class LanguageCommands

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Languages;
+namespace MailCluster.Admin.Accounts.Languages;
 
 /// <summary>The routes of <see cref="LanguageOperations"/>.</summary>
 internal static class LanguageEndpoints

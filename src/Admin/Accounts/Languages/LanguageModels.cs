@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Languages;
+namespace MailCluster.Admin.Accounts.Languages;
 
 internal sealed record NewLanguage(
     [property: Description("A tag such as de or pt-BR. An empty one removes the choice")] string Language);

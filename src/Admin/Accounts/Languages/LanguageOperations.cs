@@ -1,9 +1,9 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Translations;
 using MailCluster.Admin.Operations;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Languages;
+namespace MailCluster.Admin.Accounts.Languages;
 
 /// <summary>Manages the languages of users and tenants.</summary>
 internal sealed class LanguageOperations(CallerDirectory lookup, LanguageStore store, SystemMail mail)

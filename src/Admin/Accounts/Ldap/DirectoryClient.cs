@@ -4,9 +4,9 @@ using System.Security.Cryptography.X509Certificates;
 using MailCluster.Remote.Certificates;
 using MailCluster.Remote.Ldap;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>Talks to a tenant's directory. Every failure of the directory is an <see cref="LdapException"/>.</summary>
 internal sealed class DirectoryClient(

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Users;
 using Spectre.Console;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>The "directory" commands.</summary>
 internal static class DirectoryCommand

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <param name="Key">
 /// The entry's permanent id: the attribute's name, a colon, and its value in hexadecimal. Empty if it has none.

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>The routes of <see cref="DirectoryOperations"/>.</summary>
 internal static class DirectoryEndpoints

@@ -1,4 +1,4 @@
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 internal static partial class DirectoryLog
 {

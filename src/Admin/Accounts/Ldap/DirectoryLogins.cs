@@ -3,9 +3,9 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.Ldap;
 using MailCluster.Shared;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>
 /// Checks passwords at the tenants' directories. Each tenant has its own limits, and a waiting login holds no thread

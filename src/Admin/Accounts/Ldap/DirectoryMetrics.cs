@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 internal sealed class DirectoryMetrics
 {

@@ -6,9 +6,9 @@ using MailCluster.Remote.Ldap;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>Manages the LDAP directory of a tenant.</summary>
 internal sealed class DirectoryOperations(

@@ -1,7 +1,7 @@
 using System.Globalization;
 using MailCluster.Remote.Ldap;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>Reads users and groups from one server. It returns all of them, with any flaws, or fails.</summary>
 internal sealed class DirectoryReader(LdapConnection connection, DirectorySettings settings, DateTimeOffset now)

@@ -5,7 +5,7 @@ using MailCluster.Admin.Operations;
 using MailCluster.Remote.Ldap;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>Applies a request to a directory's settings, and validates the result.</summary>
 internal static class DirectoryRequestRules

@@ -3,9 +3,9 @@ using MailCluster.Actors.Jobs;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>
 /// Starts the syncs that are due. Tenants are divided among the shards, so the syncs of many tenants use all nodes. It

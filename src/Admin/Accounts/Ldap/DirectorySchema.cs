@@ -3,7 +3,7 @@ using System.Globalization;
 using MailCluster.Remote.Ldap;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>Says which entries are users and groups, and what their attributes mean.</summary>
 internal sealed class DirectorySchema(DirectorySettings settings, bool isActiveDirectory)

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Users;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>The "directory set" command.</summary>
 internal sealed class DirectorySetCommand

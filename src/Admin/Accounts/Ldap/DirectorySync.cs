@@ -1,14 +1,15 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.References;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.References;
 using MailCluster.Remote.Ldap;
 using MailCluster.Shared;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>Runs syncs: it reads the whole directory, makes a plan, and then writes the plan in batches.</summary>
 internal sealed class DirectorySync(

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using MailCluster.Admin.Aliases;
+using MailCluster.Admin.Accounts.Aliases;
 using MailCluster.Admin.Operations;
 using MailCluster.Remote.Ldap;
 using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>Finds the recipients of groups, including those of nested groups.</summary>
 internal sealed class GroupMembers

@@ -1,8 +1,9 @@
-using MailCluster.Admin.Groups;
+using MailCluster.Admin.Sharing.Groups;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>
 /// Lists the steps that make a tenant's groups match those of its directory. A group is recognized by its permanent id,

@@ -1,8 +1,8 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>Reads a renamed domain's old name in a directory as the new one, so that no sync undoes a rename.</summary>
 internal sealed class RenamedDomains

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Remote.Ldap;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>The attributes by which other mail servers redirect or restrict mail.</summary>
 internal static class RoutingAttributes

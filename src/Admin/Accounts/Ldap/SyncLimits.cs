@@ -1,6 +1,6 @@
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>
 /// Decides whether a sync takes away so much that the directory has probably shown only a part of itself.

@@ -1,13 +1,12 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Aliases;
+using MailCluster.Admin.Accounts.Aliases;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>Lists the steps that make a tenant match its directory. It does no I/O.</summary>
 internal sealed class SyncPlan

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>Describes the steps of a sync for reports and the audit log.</summary>
 internal static class SyncReports

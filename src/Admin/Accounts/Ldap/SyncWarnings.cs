@@ -1,6 +1,6 @@
 using MailCluster.Remote.Ldap;
 
-namespace MailCluster.Admin.Directories;
+namespace MailCluster.Admin.Accounts.Ldap;
 
 /// <summary>Collects what a sync has skipped. It keeps the first cases of each kind.</summary>
 internal sealed class SyncWarnings

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Names;
+namespace MailCluster.Admin.Accounts.Names;
 
 /// <summary>The "user name" command.</summary>
 internal static class NameCommand

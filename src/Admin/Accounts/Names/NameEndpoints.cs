@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Names;
+namespace MailCluster.Admin.Accounts.Names;
 
 /// <summary>The routes of <see cref="NameOperations"/>.</summary>
 internal static class NameEndpoints

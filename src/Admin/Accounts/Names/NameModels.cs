@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Names;
+namespace MailCluster.Admin.Accounts.Names;
 
 internal sealed record NameView([property: Description("The user's full name; empty if there is none")] string Name);
 

@@ -1,9 +1,9 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Names;
+namespace MailCluster.Admin.Accounts.Names;
 
 /// <summary>Manages the full names of users. Colleagues rely on them, so users cannot change their own.</summary>
 internal sealed class NameOperations(CallerDirectory lookup, UserStore users)

@@ -1,10 +1,11 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Access.WaysIn;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.WaysIn;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Onboarding;
+namespace MailCluster.Admin.Accounts.Onboarding;
 
 /// <summary>Gives users a way to log in: an invitation link or a generated password.</summary>
 internal sealed class AccessOperations(

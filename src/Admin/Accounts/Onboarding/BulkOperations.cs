@@ -1,9 +1,9 @@
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.References;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.References;
-using MailCluster.Admin.Users;
 
-namespace MailCluster.Admin.Onboarding;
+namespace MailCluster.Admin.Accounts.Onboarding;
 
 /// <summary>Runs one operation for several users. Each has its own commit and audit entry.</summary>
 internal sealed class BulkOperations(

@@ -1,14 +1,15 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Administrators;
-using MailCluster.Admin.DomainClaims;
+using MailCluster.Admin.Access.Administrators;
+using MailCluster.Admin.Access.PasswordRules;
+using MailCluster.Admin.Accounts.Tenants;
+using MailCluster.Admin.Domains.DomainClaims;
+using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.PasswordRules;
-using MailCluster.Admin.Plans;
-using MailCluster.Admin.Routing;
-using MailCluster.Admin.Tenants;
-using MailCluster.Storage.Stores;
+using MailCluster.Admin.Terms.Plans;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Onboarding;
+namespace MailCluster.Admin.Accounts.Onboarding;
 
 /// <summary>Adds a tenant with its first domain and administrator: all of them, or none.</summary>
 internal sealed class CustomerOperations(

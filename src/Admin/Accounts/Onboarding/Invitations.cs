@@ -1,13 +1,15 @@
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Access.Administrators;
+using MailCluster.Admin.Access.PasswordRules;
+using MailCluster.Admin.Domains.ClientDiscovery;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.PasswordRules;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Onboarding;
+namespace MailCluster.Admin.Accounts.Onboarding;
 
 /// <summary>Makes and accepts the links with which people choose their own password.</summary>
 internal sealed class Invitations(
@@ -74,7 +76,7 @@ internal sealed class Invitations(
         Caller caller, Invitee person, string password, CancellationToken cancellationToken)
     {
         if ((await rule.CheckAsync(caller, person.Name, password, cancellationToken)
-            ?? Administrators.AdministratorOperations.Check(password)) is { } weak)
+            ?? AdministratorOperations.Check(password)) is { } weak)
         {
             return weak;
         }

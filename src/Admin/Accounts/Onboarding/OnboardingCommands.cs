@@ -1,10 +1,10 @@
 using System.CommandLine;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Plans;
-using MailCluster.Admin.Users;
+using MailCluster.Admin.Terms.Plans;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Onboarding;
+namespace MailCluster.Admin.Accounts.Onboarding;
 
 /// <summary>The commands "tenant setup", "user invite" and "user bulk".</summary>
 internal static class OnboardingCommands

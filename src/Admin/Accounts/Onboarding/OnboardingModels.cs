@@ -1,13 +1,12 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Admin.Access.WaysIn;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.DomainClaims;
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Domains.DomainClaims;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.WaysIn;
 
-namespace MailCluster.Admin.Onboarding;
+namespace MailCluster.Admin.Accounts.Onboarding;
 
 internal sealed record AccessRequest(
     IReadOnlyList<string> Users,

@@ -1,14 +1,14 @@
-using MailCluster.Admin.AppPasswords;
-using MailCluster.Admin.Cluster;
-using MailCluster.Admin.DnsRecords;
+using MailCluster.Admin.Access.AppPasswords;
+using MailCluster.Admin.Accounts.Users;
+using MailCluster.Admin.Domains.DnsRecords;
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Maintenance.Cluster;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Quotas;
-using MailCluster.Admin.Users;
+using MailCluster.Admin.Terms.Quotas;
 using MailCluster.Frontend.Admin;
 using Microsoft.AspNetCore.Http.HttpResults;
 
-namespace MailCluster.Admin.Provisioning;
+namespace MailCluster.Admin.Accounts.Provisioning;
 
 /// <summary>The routes of <see cref="ProvisioningOperations"/>, and the GET routes of single items of a list.</summary>
 internal static class ProvisioningEndpoints

@@ -1,12 +1,12 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Admin.Access.WaysIn;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Plans;
-using MailCluster.Admin.WaysIn;
+using MailCluster.Admin.Terms.Plans;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Provisioning;
+namespace MailCluster.Admin.Accounts.Provisioning;
 
 internal sealed record TenantDefinition(
     [property: Description("Default: false")] bool? Suspended = null,

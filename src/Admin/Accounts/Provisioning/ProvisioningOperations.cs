@@ -1,22 +1,23 @@
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Administrators;
-using MailCluster.Admin.Aliases;
-using MailCluster.Admin.DomainClaims;
+using MailCluster.Admin.Access.Administrators;
+using MailCluster.Admin.Access.SecondFactors;
+using MailCluster.Admin.Accounts.Aliases;
+using MailCluster.Admin.Accounts.Names;
+using MailCluster.Admin.Accounts.Tenants;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Domains;
-using MailCluster.Admin.Lifecycle;
-using MailCluster.Admin.Names;
+using MailCluster.Admin.Domains.DomainClaims;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Plans;
-using MailCluster.Admin.Quotas;
-using MailCluster.Admin.SecondFactors;
-using MailCluster.Admin.Tenants;
-using MailCluster.Admin.Users;
+using MailCluster.Admin.Terms.Lifecycle;
+using MailCluster.Admin.Terms.Plans;
+using MailCluster.Admin.Terms.Quotas;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Admin.Provisioning;
+namespace MailCluster.Admin.Accounts.Provisioning;
 
 /// <summary>
 /// Brings a resource into the requested state, whether or not it exists. The other operations do the work, with their

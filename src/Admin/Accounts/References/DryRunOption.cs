@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.References;
+namespace MailCluster.Admin.Accounts.References;
 
 /// <summary>The option --dry-run of the commands that rename, move, convert or remove.</summary>
 internal sealed class DryRunOption : Option<bool>

@@ -1,9 +1,9 @@
 using System.CommandLine;
+using MailCluster.Admin.Accounts.Forwarding;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Forwarding;
-using MailCluster.Admin.Users;
 
-namespace MailCluster.Admin.References;
+namespace MailCluster.Admin.Accounts.References;
 
 /// <summary>The command "user show".</summary>
 internal static class ReferenceCommand

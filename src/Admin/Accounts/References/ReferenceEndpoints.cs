@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.References;
+namespace MailCluster.Admin.Accounts.References;
 
 /// <summary>
 /// The routes of <see cref="ReferenceOperations"/>. A preview is not a parameter of DELETE, because a node of an

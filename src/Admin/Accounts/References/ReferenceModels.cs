@@ -2,9 +2,9 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
-using MailCluster.Storage.References;
+using MailCluster.Storage.Stores.Accounts.References;
 
-namespace MailCluster.Admin.References;
+namespace MailCluster.Admin.Accounts.References;
 
 /// <summary>The references of one kind that a change concerns.</summary>
 internal sealed record ReferenceView(

@@ -1,10 +1,10 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.Renames;
 using MailCluster.Admin.Domains;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Renames;
-using MailCluster.Storage.References;
+using MailCluster.Storage.Stores.Accounts.References;
 
-namespace MailCluster.Admin.References;
+namespace MailCluster.Admin.Accounts.References;
 
 /// <summary>
 /// Lists what refers to a user, an alias, a domain or a tenant. A removal changes none of it, so that a restore brings

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Serialization.Metadata;
+using MailCluster.Admin.Accounts.References;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.References;
 
-namespace MailCluster.Admin.Renames;
+namespace MailCluster.Admin.Accounts.Renames;
 
 internal static class RenameCommands
 {

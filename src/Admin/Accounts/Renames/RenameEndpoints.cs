@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Renames;
+namespace MailCluster.Admin.Accounts.Renames;
 
 /// <summary>The routes of <see cref="RenameOperations"/>.</summary>
 internal static class RenameEndpoints

@@ -1,10 +1,10 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using MailCluster.Admin.References;
-using MailCluster.Storage.References;
+using MailCluster.Admin.Accounts.References;
+using MailCluster.Storage.Stores.Accounts.References;
 
-namespace MailCluster.Admin.Renames;
+namespace MailCluster.Admin.Accounts.Renames;
 
 internal sealed record NewName(
     [property: Description("The new address of the user, or the new name of the domain")] string Name,

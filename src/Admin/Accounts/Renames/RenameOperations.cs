@@ -1,18 +1,18 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.References;
+using MailCluster.Admin.Accounts.Tenants;
 using MailCluster.Admin.Domains;
-using MailCluster.Admin.Lifecycle;
+using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Quotas;
-using MailCluster.Admin.References;
-using MailCluster.Admin.Routing;
-using MailCluster.Admin.Tenants;
+using MailCluster.Admin.Terms.Lifecycle;
+using MailCluster.Admin.Terms.Quotas;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.References;
-using MailCluster.Storage.Renames;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.References;
+using MailCluster.Storage.Stores.Accounts.Renames;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Renames;
+namespace MailCluster.Admin.Accounts.Renames;
 
 /// <summary>
 /// Renames users, domains and tenants, and moves domains. Mail, UIDs and unique-ids stay as they are.

@@ -5,7 +5,7 @@ using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Admin.Search;
+namespace MailCluster.Admin.Accounts.Search;
 
 /// <summary>The commands "search" and "totals".</summary>
 internal static class SearchCommand

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Search;
+namespace MailCluster.Admin.Accounts.Search;
 
 /// <summary>The routes of <see cref="SearchOperations"/>.</summary>
 internal static class SearchEndpoints

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Search;
+namespace MailCluster.Admin.Accounts.Search;
 
 /// <summary>Selects the rows of a search. A row must match every value that is not null.</summary>
 internal readonly record struct SearchRequest(

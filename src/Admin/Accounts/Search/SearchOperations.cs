@@ -1,13 +1,13 @@
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Admin.Search;
+namespace MailCluster.Admin.Accounts.Search;
 
 /// <summary>Searches the users, aliases, domains and tenants that the caller may see, and counts them.</summary>
 internal sealed class SearchOperations(

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Tenants;
+namespace MailCluster.Admin.Accounts.Tenants;
 
 /// <summary>
 /// Warns that --tenant named a tenant that did not exist. Scripts rely on the option to create tenants, so a typing

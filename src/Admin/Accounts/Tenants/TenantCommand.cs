@@ -1,14 +1,14 @@
 using System.CommandLine;
 using System.Globalization;
+using MailCluster.Admin.Accounts.References;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Plans;
-using MailCluster.Admin.References;
-using MailCluster.Admin.Usage;
+using MailCluster.Admin.Terms.Plans;
+using MailCluster.Admin.Terms.Usage;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Admin.Tenants;
+namespace MailCluster.Admin.Accounts.Tenants;
 
 internal static class TenantCommand
 {

@@ -2,7 +2,7 @@ using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Tenants;
+namespace MailCluster.Admin.Accounts.Tenants;
 
 /// <summary>The routes of <see cref="TenantOperations"/>.</summary>
 internal static class TenantEndpoints

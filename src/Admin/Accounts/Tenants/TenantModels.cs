@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json.Serialization;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Plans;
+using MailCluster.Admin.Terms.Plans;
 
 namespace MailCluster.Frontend.Admin;
 

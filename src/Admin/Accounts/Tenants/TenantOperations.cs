@@ -1,13 +1,13 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Lifecycle;
+using MailCluster.Admin.Accounts.References;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Plans;
-using MailCluster.Admin.References;
-using MailCluster.Admin.Usage;
+using MailCluster.Admin.Terms.Lifecycle;
+using MailCluster.Admin.Terms.Plans;
+using MailCluster.Admin.Terms.Usage;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Admin.Tenants;
+namespace MailCluster.Admin.Accounts.Tenants;
 
 /// <summary>Manages tenants: the customers who own domains, with their overall limits and their suspension.</summary>
 internal sealed class TenantOperations(

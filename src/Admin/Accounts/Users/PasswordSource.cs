@@ -1,9 +1,9 @@
 using System.CommandLine;
+using MailCluster.Admin.Access.WaysIn;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.WaysIn;
 
-namespace MailCluster.Admin.Users;
+namespace MailCluster.Admin.Accounts.Users;
 
 /// <summary>Gets a new password from the command line, standard input or a prompt, or generates one.</summary>
 internal sealed class PasswordSource

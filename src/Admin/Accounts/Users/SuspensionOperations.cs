@@ -1,9 +1,9 @@
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Users;
+namespace MailCluster.Admin.Accounts.Users;
 
 /// <summary>Suspends and resumes users. Each party has its own suspension; see <see cref="Suspensions"/>.</summary>
 internal sealed class SuspensionOperations(CallerDirectory lookup, SuspensionStore store)

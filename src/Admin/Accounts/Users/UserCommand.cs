@@ -1,16 +1,16 @@
 using System.CommandLine;
 using System.Globalization;
+using MailCluster.Admin.Accounts.Forwarding;
+using MailCluster.Admin.Accounts.Onboarding;
+using MailCluster.Admin.Accounts.References;
+using MailCluster.Admin.Accounts.Search;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Forwarding;
 using MailCluster.Admin.Mailboxes;
-using MailCluster.Admin.Moves;
-using MailCluster.Admin.Onboarding;
-using MailCluster.Admin.Plans;
-using MailCluster.Admin.References;
-using MailCluster.Admin.Search;
+using MailCluster.Admin.Migration.Moves;
+using MailCluster.Admin.Terms.Plans;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Users;
+namespace MailCluster.Admin.Accounts.Users;
 
 internal static class UserCommand
 {

@@ -1,9 +1,9 @@
 using System.CommandLine;
+using MailCluster.Admin.Accounts.Search;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Search;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Admin.Users;
+namespace MailCluster.Admin.Accounts.Users;
 
 /// <summary>The options of "user list" that add columns. Without them, scripts get the same two as ever.</summary>
 internal sealed class UserListOptions

@@ -1,6 +1,6 @@
 using System.ComponentModel;
 using System.Text.Json.Serialization;
-using MailCluster.Admin.WaysIn;
+using MailCluster.Admin.Access.WaysIn;
 
 namespace MailCluster.Frontend.Admin;
 

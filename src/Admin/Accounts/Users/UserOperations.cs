@@ -1,19 +1,19 @@
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Lifecycle;
-using MailCluster.Admin.Moves;
-using MailCluster.Admin.Names;
-using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.Access.PasswordRules;
+using MailCluster.Admin.Access.WaysIn;
+using MailCluster.Admin.Accounts.Names;
+using MailCluster.Admin.Accounts.Onboarding;
+using MailCluster.Admin.Accounts.References;
+using MailCluster.Admin.Migration.Moves;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.PasswordRules;
-using MailCluster.Admin.Plans;
-using MailCluster.Admin.References;
-using MailCluster.Admin.SharedMailboxes;
-using MailCluster.Admin.WaysIn;
+using MailCluster.Admin.Sharing.SharedMailboxes;
+using MailCluster.Admin.Terms.Lifecycle;
+using MailCluster.Admin.Terms.Plans;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Admin.Users;
+namespace MailCluster.Admin.Accounts.Users;
 
 internal sealed class UserOperations(
     CallerDirectory lookup, IDirectoryStore directory, IPasswordStore passwords, IRemovedStore removed,

@@ -6,10 +6,10 @@ using MailCluster.Calendars.Content;
 using MailCluster.Calendars.Files;
 using MailCluster.Intake.Http;
 using MailCluster.Shared;
-using MailCluster.Storage.Collections;
+using MailCluster.Storage.Stores.Calendars;
 using Microsoft.Net.Http.Headers;
 
-namespace MailCluster.Admin.Collections;
+namespace MailCluster.Admin.Calendars.Collections;
 
 /// <summary>Serves published calendars at /calendars/SECRET.ics, without a login.</summary>
 internal sealed class CalendarFeeds(PublicationStore publications, ICollectionStore store)

@@ -4,7 +4,7 @@ using MailCluster.Actors.Collections;
 using MailCluster.Admin.Commands;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Admin.Collections;
+namespace MailCluster.Admin.Calendars.Collections;
 
 /// <summary>The "calendar" and "contacts" commands, and their subcommands of "export".</summary>
 internal sealed class CollectionCommands(CollectionKind kind)

@@ -5,7 +5,7 @@ using MailCluster.Calendars.Scheduling;
 using MailCluster.Shared;
 using Microsoft.Net.Http.Headers;
 
-namespace MailCluster.Admin.Collections;
+namespace MailCluster.Admin.Calendars.Collections;
 
 /// <summary>Sends a collection as one file, while it is read from the store.</summary>
 internal sealed class CollectionDownload(ICollectionStore store, Collection collection, CollectionFile file) : IResult

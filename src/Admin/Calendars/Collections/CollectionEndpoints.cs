@@ -3,7 +3,7 @@ using MailCluster.Admin.Operations;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.OpenApi;
 
-namespace MailCluster.Admin.Collections;
+namespace MailCluster.Admin.Calendars.Collections;
 
 /// <summary>The routes of <see cref="CollectionOperations"/> and <see cref="CollectionTransfers"/>.</summary>
 internal static class CollectionEndpoints

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 using MailCluster.Actors.Collections;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Collections;
+namespace MailCluster.Admin.Calendars.Collections;
 
 internal sealed record CollectionView(
     [property: Description("calendars or contacts")] string Kind,

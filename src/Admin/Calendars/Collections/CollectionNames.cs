@@ -1,7 +1,7 @@
 using MailCluster.Actors.Collections;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Collections;
+namespace MailCluster.Admin.Calendars.Collections;
 
 /// <summary>Finds collections by what a person calls them, and chooses the names of new ones.</summary>
 internal static class CollectionNames

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Domains.ClientDiscovery;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
-using MailCluster.Storage.Collections;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Calendars;
 
-namespace MailCluster.Admin.Collections;
+namespace MailCluster.Admin.Calendars.Collections;
 
 /// <summary>A user's collections of one kind, and the one that a request has named, if any.</summary>
 internal sealed record CollectionTarget(AccountRecord User, CollectionKind Kind, ImmutableArray<Collection> All)

@@ -1,10 +1,10 @@
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Collections;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Calendars;
 
-namespace MailCluster.Admin.Collections;
+namespace MailCluster.Admin.Calendars.Collections;
 
 /// <summary>Registers the storage of calendars and address books. Nothing is created until it is used.</summary>
 internal static class CollectionServices

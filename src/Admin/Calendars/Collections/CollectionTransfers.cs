@@ -1,12 +1,11 @@
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Exports;
 using MailCluster.Admin.Operations;
 using MailCluster.Calendars.Files;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Admin.Collections;
+namespace MailCluster.Admin.Calendars.Collections;
 
 /// <summary>Imports and exports calendars and address books as files. An import sends no invitations.</summary>
 internal sealed class CollectionTransfers(

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Collections;
 using MailCluster.Calendars.Files;
 
-namespace MailCluster.Admin.Collections;
+namespace MailCluster.Admin.Calendars.Collections;
 
 /// <summary>The steps of an import that the node and the command line share.</summary>
 internal static class ImportBatches

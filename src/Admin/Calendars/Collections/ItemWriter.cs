@@ -6,7 +6,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Calendars.Files;
 
-namespace MailCluster.Admin.Collections;
+namespace MailCluster.Admin.Calendars.Collections;
 
 /// <param name="Source">Names the item if it is skipped.</param>
 internal sealed record NewItem(byte[] Data, ItemIndex Index, bool IsScheduled, SkippedItem Source)

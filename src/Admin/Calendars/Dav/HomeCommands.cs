@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Homes;
+namespace MailCluster.Admin.Calendars.Dav;
 
 /// <summary>The commands "tenant address-book" and "user unhide".</summary>
 internal static class HomeCommands

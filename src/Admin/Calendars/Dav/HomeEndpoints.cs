@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Homes;
+namespace MailCluster.Admin.Calendars.Dav;
 
 /// <summary>The routes of <see cref="HomeOperations"/>.</summary>
 internal static class HomeEndpoints

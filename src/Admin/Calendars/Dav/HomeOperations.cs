@@ -1,7 +1,8 @@
 using MailCluster.Admin.Operations;
+using MailCluster.Storage.Stores.Calendars;
 using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Admin.Homes;
+namespace MailCluster.Admin.Calendars.Dav;
 
 /// <summary>Controls what the CalDAV and CardDAV homes show besides a user's own collections.</summary>
 internal sealed class HomeOperations(CallerDirectory lookup, TenantBookStore books, CollectionShareStore shares)

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Activity;
+namespace MailCluster.Admin.Diagnosis.Activity;
 
 /// <summary>The commands "activity" and "user logins".</summary>
 internal static class ActivityCommand

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Activity;
+namespace MailCluster.Admin.Diagnosis.Activity;
 
 /// <summary>The routes of <see cref="ActivityOperations"/>.</summary>
 internal static class ActivityEndpoints

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Activity;
+namespace MailCluster.Admin.Diagnosis.Activity;
 
 internal sealed record ActivityHourView(
     DateTimeOffset Start,

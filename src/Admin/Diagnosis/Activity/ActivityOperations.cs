@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Diagnosis;
 
-namespace MailCluster.Admin.Activity;
+namespace MailCluster.Admin.Diagnosis.Activity;
 
 /// <summary>
 /// Shows what all nodes counted in the last hours, and the recent logins of a user. The last minute of other nodes is

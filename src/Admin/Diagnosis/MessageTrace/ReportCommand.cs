@@ -4,7 +4,7 @@ using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Admin.Trace;
+namespace MailCluster.Admin.Diagnosis.MessageTrace;
 
 internal static class ReportCommand
 {

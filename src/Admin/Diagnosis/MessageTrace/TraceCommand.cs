@@ -6,7 +6,7 @@ using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Admin.Trace;
+namespace MailCluster.Admin.Diagnosis.MessageTrace;
 
 internal readonly record struct TraceOutput(int Limit, bool AsJson, bool AsCsv);
 

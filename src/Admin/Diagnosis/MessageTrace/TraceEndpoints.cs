@@ -2,7 +2,7 @@ using System.ComponentModel;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Trace;
+namespace MailCluster.Admin.Diagnosis.MessageTrace;
 
 /// <summary>The routes of <see cref="TraceOperations"/> and <see cref="TracedMessageOperations"/>.</summary>
 internal static class TraceEndpoints

@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Trace;
+namespace MailCluster.Admin.Diagnosis.MessageTrace;
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(Page<TraceView>))]

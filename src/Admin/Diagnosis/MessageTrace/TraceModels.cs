@@ -1,5 +1,5 @@
 using System.ComponentModel;
-using MailCluster.Admin.Trace;
+using MailCluster.Admin.Diagnosis.MessageTrace;
 
 namespace MailCluster.Frontend.Admin;
 

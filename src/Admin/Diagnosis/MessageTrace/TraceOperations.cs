@@ -7,11 +7,12 @@ using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Tracing;
-using MailCluster.Storage.Renames;
+using MailCluster.Storage.Stores.Accounts.Renames;
 
-namespace MailCluster.Admin.Trace;
+namespace MailCluster.Admin.Diagnosis.MessageTrace;
 
 /// <summary>Searches and summarizes the message trace of all nodes.</summary>
 internal sealed class TraceOperations(

@@ -1,6 +1,6 @@
 using System.ComponentModel;
 
-namespace MailCluster.Admin.Trace;
+namespace MailCluster.Admin.Diagnosis.MessageTrace;
 
 /// <summary>Selects trace events. An event must match every value that is not null.</summary>
 internal readonly record struct TraceRequest(

@@ -4,7 +4,7 @@ using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Admin.Trace;
+namespace MailCluster.Admin.Diagnosis.MessageTrace;
 
 /// <summary>The commands "trace --messages" and "tenant trace-subjects".</summary>
 internal static class TracedMessageCommands

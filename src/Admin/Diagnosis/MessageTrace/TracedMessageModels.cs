@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Trace;
+namespace MailCluster.Admin.Diagnosis.MessageTrace;
 
 internal sealed record TracedCopyView(
     [property: Description("The envelope recipient, or null if the sender was refused")] string? Recipient,

@@ -3,10 +3,11 @@ using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Tracing;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Diagnosis;
 
-namespace MailCluster.Admin.Trace;
+namespace MailCluster.Admin.Diagnosis.MessageTrace;
 
 /// <summary>Lists the trace by message, and manages whether it has a tenant's subjects.</summary>
 internal sealed class TracedMessageOperations(

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 
-namespace MailCluster.Admin.Transcripts;
+namespace MailCluster.Admin.Diagnosis.ProtocolLogging;
 
 /// <summary>How far a reader has come in each node's part of a log. Its text is "a1b2c3-120.d4e5f6-7".</summary>
 internal sealed class ProtocolCursor

@@ -1,8 +1,8 @@
 using System.Text.Json;
-using MailCluster.Actors.Tracing;
-using MailCluster.Admin.Nodes;
+using MailCluster.Actors.Diagnosis;
+using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Transcripts;
+namespace MailCluster.Admin.Diagnosis.ProtocolLogging;
 
 /// <summary>Starts, ends, lists and reads the protocol logs of this node.</summary>
 internal sealed class ProtocolLogAnswerer(ProtocolLogs logs) : INodeAnswerer

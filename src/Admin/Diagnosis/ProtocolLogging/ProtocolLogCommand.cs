@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Transcripts;
+namespace MailCluster.Admin.Diagnosis.ProtocolLogging;
 
 /// <summary>The "protocol-log" commands.</summary>
 internal static class ProtocolLogCommand

@@ -1,9 +1,9 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Diagnosis;
 
-namespace MailCluster.Admin.Transcripts;
+namespace MailCluster.Admin.Diagnosis.ProtocolLogging;
 
 internal sealed record NewProtocolLog(
     [property: Description("The address of a user. Give either this or client")] string? User = null,

@@ -1,8 +1,8 @@
 using System.Text.Json;
-using MailCluster.Actors.Tracing;
-using MailCluster.Admin.Nodes;
+using MailCluster.Actors.Diagnosis;
+using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Transcripts;
+namespace MailCluster.Admin.Diagnosis.ProtocolLogging;
 
 /// <param name="Orders">The logs that any node has, each with the earliest end that a node knows.</param>
 /// <param name="Parts">The lines of each node that has the log that was asked for.</param>

@@ -1,14 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
-using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Admin.Transcripts;
+namespace MailCluster.Admin.Diagnosis.ProtocolLogging;
 
 /// <summary>
 /// Records the SMTP, POP3 and IMAP sessions of one user or client on all nodes, for a limited time. The lines show

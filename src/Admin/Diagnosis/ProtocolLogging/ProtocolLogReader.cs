@@ -1,7 +1,7 @@
 using MailCluster.Admin.Commands;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Transcripts;
+namespace MailCluster.Admin.Diagnosis.ProtocolLogging;
 
 /// <summary>Prints the lines of a protocol log on the command line.</summary>
 internal sealed class ProtocolLogReader(Terminal terminal, AdminClient client, string path)

@@ -1,8 +1,8 @@
 using System.Text.Json;
-using MailCluster.Actors.Tracing;
-using MailCluster.Admin.Nodes;
+using MailCluster.Actors.Diagnosis;
+using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Top;
+namespace MailCluster.Admin.Diagnosis.Top;
 
 /// <summary>Lists the busiest users and tenants of this node.</summary>
 internal sealed class TopAnswerer(BusyUsers busy) : INodeAnswerer

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Top;
+namespace MailCluster.Admin.Diagnosis.Top;
 
 /// <summary>The "top" command.</summary>
 internal static class TopCommand

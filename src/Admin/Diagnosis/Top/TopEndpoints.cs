@@ -2,7 +2,7 @@ using System.ComponentModel;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Top;
+namespace MailCluster.Admin.Diagnosis.Top;
 
 /// <summary>The route of <see cref="TopOperations"/>.</summary>
 internal static class TopEndpoints

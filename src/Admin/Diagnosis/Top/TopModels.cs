@@ -1,9 +1,9 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Diagnosis;
 
-namespace MailCluster.Admin.Top;
+namespace MailCluster.Admin.Diagnosis.Top;
 
 internal sealed record TopRowView(
     [property: Description("The user's address; null in the list of tenants")] string? User,

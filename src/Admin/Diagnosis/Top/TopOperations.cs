@@ -1,9 +1,8 @@
 using System.Text.Json;
-using MailCluster.Actors.Tracing;
-using MailCluster.Admin.Nodes;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Top;
+namespace MailCluster.Admin.Diagnosis.Top;
 
 /// <summary>Lists the users and tenants whose commands have kept the nodes busiest in the last minutes.</summary>
 internal sealed class TopOperations(NodeQuestions nodes)

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Certificates;
+namespace MailCluster.Admin.Domains.Certificates;
 
 /// <summary>The "certificate" commands.</summary>
 internal static class CertificateCommand

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Certificates;
+namespace MailCluster.Admin.Domains.Certificates;
 
 /// <summary>The routes of <see cref="CertificateOperations"/>.</summary>
 internal static class CertificateEndpoints

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Certificates;
+namespace MailCluster.Admin.Domains.Certificates;
 
 internal sealed record CertificateNameView(
     [property: Description("In A-labels")] string Name,

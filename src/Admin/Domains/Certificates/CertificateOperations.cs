@@ -3,9 +3,9 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Domains.Certificates;
 
-namespace MailCluster.Admin.Certificates;
+namespace MailCluster.Admin.Domains.Certificates;
 
 /// <summary>Shows the state of the certificates from the ACME CA, and requests renewals.</summary>
 /// <param name="accounts">Null if ACME is off.</param>

@@ -1,7 +1,7 @@
 using System.Globalization;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Domains.Certificates;
 
-namespace MailCluster.Admin.Certificates;
+namespace MailCluster.Admin.Domains.Certificates;
 
 /// <summary>Derives each name's state and its explanation, for commands, pages, doctor and metrics alike.</summary>
 internal sealed class CertificateStates(AcmeAccount account, DateTimeOffset now)

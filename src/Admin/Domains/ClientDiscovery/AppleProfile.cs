@@ -3,7 +3,7 @@ using System.Text;
 using System.Xml.Linq;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Admin.Discovery;
+namespace MailCluster.Admin.Domains.ClientDiscovery;
 
 /// <summary>A configuration profile for mail, calendars and contacts. It contains no password.</summary>
 internal static class AppleProfile

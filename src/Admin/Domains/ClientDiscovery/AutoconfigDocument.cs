@@ -1,7 +1,7 @@
 using System.Xml.Linq;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Admin.Discovery;
+namespace MailCluster.Admin.Domains.ClientDiscovery;
 
 /// <summary>Thunderbird's "config-v1.1.xml" (draft-ietf-mailmaint-autoconfig).</summary>
 internal static class AutoconfigDocument

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Xml;
 using System.Xml.Linq;
 
-namespace MailCluster.Admin.Discovery;
+namespace MailCluster.Admin.Domains.ClientDiscovery;
 
 /// <summary>The two values of an Autodiscover request. Either may be missing.</summary>
 internal sealed record AutodiscoverRequest(string? Address, string? ResponseSchema);

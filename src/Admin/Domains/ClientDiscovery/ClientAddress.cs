@@ -2,7 +2,7 @@ using System.Xml;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Admin.Discovery;
+namespace MailCluster.Admin.Domains.ClientDiscovery;
 
 /// <summary>An address from a discovery request. It is well-formed and can be written in XML.</summary>
 /// <param name="Domain">With A-labels.</param>

@@ -1,9 +1,9 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Domains;
 
-namespace MailCluster.Admin.Discovery;
+namespace MailCluster.Admin.Domains.ClientDiscovery;
 
 /// <summary>Lists what a user enters into a mail client.</summary>
 internal sealed class ClientSettingsOperations(

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Discovery;
+namespace MailCluster.Admin.Domains.ClientDiscovery;
 
 /// <summary>The routes of <see cref="ClientSettingsOperations"/> and <see cref="MtaStsOperations"/>.</summary>
 internal static class DiscoveryEndpoints

@@ -10,7 +10,7 @@ using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace MailCluster.Admin.Discovery;
+namespace MailCluster.Admin.Domains.ClientDiscovery;
 
 /// <summary>
 /// Answers the requests by which mail clients find their settings and senders find a domain's MTA-STS policy. They need

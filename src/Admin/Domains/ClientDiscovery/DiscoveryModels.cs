@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Discovery;
+namespace MailCluster.Admin.Domains.ClientDiscovery;
 
 internal sealed record ClientServerView(
     [property: Description("IMAP, POP3 or SMTP")] string Protocol, string HostName, int Port,

@@ -1,9 +1,9 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Domains;
 
-namespace MailCluster.Admin.Discovery;
+namespace MailCluster.Admin.Domains.ClientDiscovery;
 
 /// <summary>Caches the settings of domains for discovery requests, which anybody can send.</summary>
 internal sealed class HostedDomains(MailProfiles profiles, IDirectoryStore directory, DomainSettingStore settings)

@@ -1,9 +1,9 @@
 using MailCluster.Admin.Operations;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Domains;
 
-namespace MailCluster.Admin.Discovery;
+namespace MailCluster.Admin.Domains.ClientDiscovery;
 
 /// <summary>Manages the mode of the MTA-STS policy that the host serves for a domain (RFC 8461 §5).</summary>
 internal sealed class MtaStsOperations(

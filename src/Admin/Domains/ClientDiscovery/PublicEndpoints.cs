@@ -4,7 +4,7 @@ using System.Text;
 using MailCluster.Remote.Policy;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Admin.Discovery;
+namespace MailCluster.Admin.Domains.ClientDiscovery;
 
 internal enum ClientProtocol
 {

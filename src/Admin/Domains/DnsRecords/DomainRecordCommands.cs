@@ -1,11 +1,11 @@
 using System.CommandLine;
 using System.Globalization;
-using MailCluster.Admin.Certificates;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Dkim;
+using MailCluster.Admin.Domains.Certificates;
+using MailCluster.Admin.Outbound.Dkim;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.DnsRecords;
+namespace MailCluster.Admin.Domains.DnsRecords;
 
 /// <summary>The "domain dns", "domain unreachable" and "domain key" commands.</summary>
 internal static class DomainRecordCommands

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.DnsRecords;
+namespace MailCluster.Admin.Domains.DnsRecords;
 
 /// <summary>The routes of <see cref="DomainRecordOperations"/> and <see cref="MxOperations"/>.</summary>
 internal static class DomainRecordEndpoints

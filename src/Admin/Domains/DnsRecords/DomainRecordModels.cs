@@ -1,6 +1,6 @@
 using System.ComponentModel;
 using System.Text.Json.Serialization;
-using MailCluster.Admin.Certificates;
+using MailCluster.Admin.Domains.Certificates;
 
 namespace MailCluster.Frontend.Admin;
 

@@ -1,16 +1,16 @@
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Certificates;
-using MailCluster.Admin.Discovery;
-using MailCluster.Admin.Dkim;
+using MailCluster.Admin.Domains.Certificates;
+using MailCluster.Admin.Domains.ClientDiscovery;
+using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Routing;
+using MailCluster.Admin.Outbound.Dkim;
 using MailCluster.Frontend.Admin;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Domains;
 
-namespace MailCluster.Admin.DnsRecords;
+namespace MailCluster.Admin.Domains.DnsRecords;
 
 /// <summary>Manages the DKIM keys of a domain and checks the DNS records that it should publish.</summary>
 internal sealed class DomainRecordOperations(

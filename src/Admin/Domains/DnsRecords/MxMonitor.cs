@@ -1,11 +1,12 @@
 using System.Globalization;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Routing;
+using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Remote.Signing;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Domains;
 
-namespace MailCluster.Admin.DnsRecords;
+namespace MailCluster.Admin.Domains.DnsRecords;
 
 /// <summary>Looks up whether the MX records of hosted domains lead to this host, and stores the results.</summary>
 /// <param name="services">Provides the resolver, which is created at the first lookup.</param>

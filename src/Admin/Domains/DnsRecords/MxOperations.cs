@@ -3,7 +3,7 @@ using System.Globalization;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.DnsRecords;
+namespace MailCluster.Admin.Domains.DnsRecords;
 
 internal sealed record MxStateView(
     string Domain,

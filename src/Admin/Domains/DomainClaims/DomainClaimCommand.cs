@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.DomainClaims;
+namespace MailCluster.Admin.Domains.DomainClaims;
 
 /// <summary>The "domain" subcommands for domains that wait for proof or approval.</summary>
 internal static class DomainClaimCommand

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.DomainClaims;
+namespace MailCluster.Admin.Domains.DomainClaims;
 
 /// <summary>The routes of <see cref="DomainClaimOperations"/>. A tenant's addDomain request creates a claim.</summary>
 internal static class DomainClaimEndpoints

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.DomainClaims;
+namespace MailCluster.Admin.Domains.DomainClaims;
 
 internal sealed record DomainClaimView(
     string Name,

@@ -1,13 +1,13 @@
 using System.Security.Cryptography;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Routing;
 using MailCluster.Frontend.Admin;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Domains;
 
-namespace MailCluster.Admin.DomainClaims;
+namespace MailCluster.Admin.Domains.DomainClaims;
 
 /// <summary>
 /// Manages the domains that tenants ask for. A claim becomes a domain after proof by DNS or the host's approval. Until

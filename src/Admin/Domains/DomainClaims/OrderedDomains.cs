@@ -1,8 +1,8 @@
 using MailCluster.Actors.Jobs;
 using MailCluster.Admin.Operations;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Domains;
 
-namespace MailCluster.Admin.DomainClaims;
+namespace MailCluster.Admin.Domains.DomainClaims;
 
 /// <summary>Activates the domains that the host has ordered with a proof, once their record is published.</summary>
 /// <param name="services">Provides the operations, which are created for the first such domain.</param>

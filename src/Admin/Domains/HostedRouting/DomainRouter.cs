@@ -3,13 +3,14 @@ using System.Net;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Outbound;
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.Routing;
 using MailCluster.Shared;
 using MailCluster.Shared.Sending;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Domains;
 
-namespace MailCluster.Admin.Routing;
+namespace MailCluster.Admin.Domains.HostedRouting;
 
 /// <summary>
 /// Looks up the MX of a hosted domain when its mail needs a decision, and stores each change. So a customer who leaves

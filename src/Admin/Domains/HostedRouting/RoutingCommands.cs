@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Routing;
+namespace MailCluster.Admin.Domains.HostedRouting;
 
 /// <summary>The "domain" subcommands for the routing.</summary>
 internal static class RoutingCommands

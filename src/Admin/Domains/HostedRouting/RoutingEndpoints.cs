@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Routing;
+namespace MailCluster.Admin.Domains.HostedRouting;
 
 /// <summary>The routes of <see cref="RoutingOperations"/>.</summary>
 internal static class RoutingEndpoints

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Routing;
+namespace MailCluster.Admin.Domains.HostedRouting;
 
 internal sealed record RoutingView(
     [property: Description(RoutingRequest.Forms)] string Routing,

@@ -3,9 +3,9 @@ using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Remote.Routing;
 using MailCluster.Shared.Sending;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Domains;
 
-namespace MailCluster.Admin.Routing;
+namespace MailCluster.Admin.Domains.HostedRouting;
 
 /// <summary>Shows and sets whether mail from outside a domain's tenant follows the MX.</summary>
 internal sealed class RoutingOperations(

@@ -2,7 +2,7 @@ using System.CommandLine;
 using MailCluster.Admin.Commands;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Relays;
+namespace MailCluster.Admin.Domains.RelayDomains;
 
 /// <summary>The "relay" command.</summary>
 internal static class RelayCommand

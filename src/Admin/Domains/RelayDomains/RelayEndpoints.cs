@@ -2,7 +2,7 @@ using System.ComponentModel;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Relays;
+namespace MailCluster.Admin.Domains.RelayDomains;
 
 /// <summary>The routes of <see cref="RelayOperations"/>.</summary>
 internal static class RelayEndpoints

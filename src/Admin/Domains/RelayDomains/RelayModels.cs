@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Relays;
+namespace MailCluster.Admin.Domains.RelayDomains;
 
 internal sealed record RelayRequest(
     [property: Description("\"host\" or \"host:port\", in the order to try them")] IReadOnlyList<string> Hosts,

@@ -6,10 +6,11 @@ using MailCluster.Admin.Operations;
 using MailCluster.Remote.RelayDomains;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Stores.Migration;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Relays;
+namespace MailCluster.Admin.Domains.RelayDomains;
 
 /// <summary>Manages the relay hosts that receive the mail for a domain's unknown recipients.</summary>
 internal sealed class RelayOperations(

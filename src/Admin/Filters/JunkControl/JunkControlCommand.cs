@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Quarantine;
+using MailCluster.Admin.Filters.Quarantine;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.JunkControl;
+namespace MailCluster.Admin.Filters.JunkControl;
 
 /// <summary>The "junk" command.</summary>
 internal static class JunkControlCommand

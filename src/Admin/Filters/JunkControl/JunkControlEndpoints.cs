@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.JunkControl;
+namespace MailCluster.Admin.Filters.JunkControl;
 
 /// <summary>The routes of <see cref="JunkControlOperations"/>.</summary>
 internal static class JunkControlEndpoints

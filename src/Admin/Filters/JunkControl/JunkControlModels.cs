@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.JunkControl;
+namespace MailCluster.Admin.Filters.JunkControl;
 
 internal sealed record DnsListView(
     string Name,

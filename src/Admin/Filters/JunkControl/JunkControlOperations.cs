@@ -4,10 +4,10 @@ using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Runtime;
 using MailCluster.Admin.Operations;
 using MailCluster.Remote.BlockLists;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters;
 using Refusal = MailCluster.Admin.Operations.Refusal;
 
-namespace MailCluster.Admin.JunkControl;
+namespace MailCluster.Admin.Filters.JunkControl;
 
 /// <summary>Shows the state of the DNS lists and of greylisting, which are set in the configuration file.</summary>
 internal sealed class JunkControlOperations(

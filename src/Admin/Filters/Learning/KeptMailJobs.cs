@@ -1,9 +1,9 @@
 using System.Globalization;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.JunkControl;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 
-namespace MailCluster.Admin.Learning;
+namespace MailCluster.Admin.Filters.Learning;
 
 /// <summary>Turns mail that users have read and kept into lessons, so that they need not archive anything.</summary>
 internal sealed class KeptMailJobs(JunkOptions options, KeptMailStore store, TimeProvider time)

@@ -2,7 +2,7 @@ using System.CommandLine;
 using MailCluster.Admin.Commands;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Learning;
+namespace MailCluster.Admin.Filters.Learning;
 
 /// <summary>The commands "junk lessons" and "junk learning".</summary>
 internal static class LearningCommand

@@ -1,8 +1,8 @@
+using MailCluster.Admin.Filters.JunkControl;
 using MailCluster.Admin.Http;
-using MailCluster.Admin.JunkControl;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Learning;
+namespace MailCluster.Admin.Filters.Learning;
 
 /// <summary>The routes of <see cref="LearningOperations"/>.</summary>
 internal static class LearningEndpoints

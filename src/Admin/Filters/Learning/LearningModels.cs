@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Learning;
+namespace MailCluster.Admin.Filters.Learning;
 
 internal sealed record LearningView(
     [property: Description("off; learning; or active for one user, one tenant or everybody")] string Classifier,

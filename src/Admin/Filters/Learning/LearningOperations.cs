@@ -2,9 +2,9 @@ using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Profiles;
 using MailCluster.Admin.Operations;
 using MailCluster.Intake.JunkControl;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 
-namespace MailCluster.Admin.Learning;
+namespace MailCluster.Admin.Filters.Learning;
 
 /// <summary>Shows what the junk filters have learned, and lets a tenant opt out.</summary>
 internal sealed class LearningOperations(

@@ -5,9 +5,9 @@ using MailCluster.Messages;
 using MailCluster.Remote.Rspamd;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Learning;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 
-namespace MailCluster.Admin.Learning;
+namespace MailCluster.Admin.Filters.Learning;
 
 /// <summary>Passes the queued lessons to the classifier and to rspamd. Neither waits for the other.</summary>
 internal sealed class LessonJobs(

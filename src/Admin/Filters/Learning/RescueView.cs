@@ -2,7 +2,7 @@ using System.ComponentModel;
 using MailCluster.Shared.Learning;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Learning;
+namespace MailCluster.Admin.Filters.Learning;
 
 internal sealed record RescueView(
     [property: Description("The copies that the classifier has filed in the last two to three weeks")] long Filed,

@@ -1,9 +1,9 @@
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Intake.JunkControl;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters;
 
-namespace MailCluster.Admin.Quarantine;
+namespace MailCluster.Admin.Filters.Quarantine;
 
 /// <summary>
 /// Deletes expired mail from the quarantine, and expired junk from the queue. While neither is in use, its jobs wait

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace MailCluster.Admin.Quarantine;
+namespace MailCluster.Admin.Filters.Quarantine;
 
 /// <summary>Writes a duration as an administrator would type it.</summary>
 internal static class KeepForText

@@ -3,7 +3,7 @@ using System.Globalization;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Quarantine;
+namespace MailCluster.Admin.Filters.Quarantine;
 
 /// <summary>The "quarantine" command.</summary>
 internal static class QuarantineCommand

@@ -1,17 +1,18 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Jobs;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Domains.ClientDiscovery;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sending;
+using MailCluster.Shared.Text;
 using MailCluster.Shared.Translations;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters;
 
-namespace MailCluster.Admin.Quarantine;
+namespace MailCluster.Admin.Filters.Quarantine;
 
 /// <summary>
 /// Sends users a daily list of their new quarantined messages. It is a notice, so it stays in their mailbox. Its link

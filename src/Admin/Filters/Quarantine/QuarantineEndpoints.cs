@@ -1,8 +1,8 @@
+using MailCluster.Admin.Filters.JunkControl;
 using MailCluster.Admin.Http;
-using MailCluster.Admin.JunkControl;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Quarantine;
+namespace MailCluster.Admin.Filters.Quarantine;
 
 /// <summary>The routes of <see cref="QuarantineOperations"/>.</summary>
 internal static class QuarantineEndpoints

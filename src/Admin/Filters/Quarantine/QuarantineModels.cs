@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Quarantine;
+namespace MailCluster.Admin.Filters.Quarantine;
 
 internal sealed record QuarantineSettings(
     [property: Description("Quarantines the tenant's junk instead of delivering it to Junk folders")] bool Enabled,

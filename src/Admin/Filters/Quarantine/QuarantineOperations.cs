@@ -7,9 +7,9 @@ using MailCluster.Intake.JunkControl;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters;
 
-namespace MailCluster.Admin.Quarantine;
+namespace MailCluster.Admin.Filters.Quarantine;
 
 /// <summary>
 /// Manages the tenants' quarantines. Entries show subjects and headers, so only administrators and each entry's own

@@ -3,7 +3,7 @@ using MailCluster.Actors.JunkControl;
 using MailCluster.Admin.Commands;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.SenderLists;
+namespace MailCluster.Admin.Filters.SenderLists;
 
 /// <summary>The "sender" command.</summary>
 internal static class SenderListCommand

@@ -1,9 +1,9 @@
 using System.ComponentModel;
+using MailCluster.Admin.Filters.JunkControl;
 using MailCluster.Admin.Http;
-using MailCluster.Admin.JunkControl;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.SenderLists;
+namespace MailCluster.Admin.Filters.SenderLists;
 
 /// <summary>The routes of <see cref="SenderListOperations"/>.</summary>
 internal static class SenderListEndpoints

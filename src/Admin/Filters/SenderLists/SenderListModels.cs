@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.SenderLists;
+namespace MailCluster.Admin.Filters.SenderLists;
 
 /// <summary>Names a sender list.</summary>
 /// <param name="Name">The tenant's name, or the user's address.</param>

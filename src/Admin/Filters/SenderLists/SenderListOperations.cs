@@ -2,9 +2,10 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Filters;
 
-namespace MailCluster.Admin.SenderLists;
+namespace MailCluster.Admin.Filters.SenderLists;
 
 /// <summary>Manages the allowed and blocked senders of tenants and users.</summary>
 internal sealed class SenderListOperations(

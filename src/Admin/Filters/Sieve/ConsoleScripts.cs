@@ -3,7 +3,7 @@ using System.Text;
 using MailCluster.Actors.Sieve;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Sieve;
+namespace MailCluster.Admin.Filters.Sieve;
 
 /// <summary>A script as the console edits it.</summary>
 /// <param name="Text">The script without the console's last line.</param>

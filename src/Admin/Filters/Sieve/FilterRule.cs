@@ -7,7 +7,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Translations;
 
-namespace MailCluster.Admin.Sieve;
+namespace MailCluster.Admin.Filters.Sieve;
 
 /// <param name="Field">A value of <see cref="FilterRule.Fields"/>.</param>
 /// <param name="Test">A value of <see cref="FilterRule.Tests"/>.</param>

@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Admin.Sieve;
+namespace MailCluster.Admin.Filters.Sieve;
 
 /// <summary>Lists the folders that the rule editor offers.</summary>
 internal sealed class RuleFolders(CallerDirectory lookup, IMailStore store)

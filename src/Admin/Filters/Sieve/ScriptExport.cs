@@ -1,8 +1,8 @@
 using System.Text.Json;
 using MailCluster.Actors.Sieve;
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Migration.Exports;
 
-namespace MailCluster.Admin.Sieve;
+namespace MailCluster.Admin.Filters.Sieve;
 
 /// <summary>Adds Sieve scripts to an export: a file for each, and a list that has their real names.</summary>
 internal static class ScriptExport

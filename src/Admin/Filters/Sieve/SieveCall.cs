@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Sieve;
+namespace MailCluster.Admin.Filters.Sieve;
 
 /// <summary>One run of a "sieve" command, whose owner is a leading address, --tenant or --host.</summary>
 /// <param name="Words">The arguments after the owner.</param>

@@ -4,7 +4,7 @@ using MailCluster.Actors.Sieve;
 using MailCluster.Admin.Commands;
 using MailCluster.Shared.Sieve;
 
-namespace MailCluster.Admin.Sieve;
+namespace MailCluster.Admin.Filters.Sieve;
 
 /// <summary>The "sieve" commands.</summary>
 internal static class SieveCommand

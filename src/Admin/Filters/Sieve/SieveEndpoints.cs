@@ -3,7 +3,7 @@ using MailCluster.Admin.Operations;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.OpenApi;
 
-namespace MailCluster.Admin.Sieve;
+namespace MailCluster.Admin.Filters.Sieve;
 
 /// <summary>The routes of <see cref="SieveOperations"/>. Users, tenants and the host have the same ones.</summary>
 internal static class SieveEndpoints

@@ -6,7 +6,7 @@ using System.Text.Unicode;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Admin.Sieve;
+namespace MailCluster.Admin.Filters.Sieve;
 
 /// <summary>Names the owner of scripts in a request. If both names are null, the owner is the host.</summary>
 internal sealed record SieveScope(string? User = null, string? Tenant = null)

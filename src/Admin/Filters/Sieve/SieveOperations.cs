@@ -6,9 +6,10 @@ using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Sieve;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Filters.Sieve;
 
-namespace MailCluster.Admin.Sieve;
+namespace MailCluster.Admin.Filters.Sieve;
 
 /// <summary>The owner of scripts that a caller has been allowed to reach.</summary>
 /// <param name="Name">The address of the user or the name of the tenant.</param>

@@ -5,9 +5,10 @@ using MailCluster.Actors.Sieve;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Mime;
 using MailCluster.Shared.Sieve;
+using MailCluster.Shared.Text;
 using MailCluster.Shared.Wire;
 
-namespace MailCluster.Admin.Sieve;
+namespace MailCluster.Admin.Filters.Sieve;
 
 /// <summary>Shows what scripts would do with a message. It delivers, sends and records nothing.</summary>
 internal sealed class SieveTester(

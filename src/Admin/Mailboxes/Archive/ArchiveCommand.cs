@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Archive;
+namespace MailCluster.Admin.Mailboxes.Archive;
 
 /// <summary>The command "tenant archive".</summary>
 internal static class ArchiveCommand

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Archive;
+namespace MailCluster.Admin.Mailboxes.Archive;
 
 /// <summary>The routes of <see cref="ArchiveOperations"/>.</summary>
 internal static class ArchiveEndpoints

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Archive;
+namespace MailCluster.Admin.Mailboxes.Archive;
 
 internal sealed record ArchiveView(
     [property: Description("The address that gets the copies, or null if the tenant has none")] string? Address,

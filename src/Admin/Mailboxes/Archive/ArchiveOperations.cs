@@ -1,12 +1,12 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Profiles;
-using MailCluster.Admin.Aliases;
+using MailCluster.Admin.Accounts.Aliases;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Sending;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Mailboxes;
 
-namespace MailCluster.Admin.Archive;
+namespace MailCluster.Admin.Mailboxes.Archive;
 
 /// <summary>Manages the address that gets a copy of a tenant's incoming and outgoing mail.</summary>
 internal sealed class ArchiveOperations(

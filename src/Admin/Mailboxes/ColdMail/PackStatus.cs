@@ -1,9 +1,10 @@
-using MailCluster.Admin.Jobs;
-using MailCluster.Admin.Nodes;
-using MailCluster.Storage.Bodies;
-using MailCluster.Storage.Packs;
+using MailCluster.Admin.Mailboxes.ObjectStorage;
+using MailCluster.Admin.Maintenance.Jobs;
+using MailCluster.Admin.Operations;
+using MailCluster.Storage.ColdMail;
+using MailCluster.Storage.ObjectStorage;
 
-namespace MailCluster.Admin.Bodies;
+namespace MailCluster.Admin.Mailboxes.ColdMail;
 
 /// <summary>Reports the totals of the cluster's packs, and the progress of this node's packing.</summary>
 /// <param name="jobs">Null if this node has no object store.</param>

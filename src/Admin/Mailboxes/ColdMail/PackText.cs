@@ -1,7 +1,8 @@
 using MailCluster.Actors.Cluster;
+using MailCluster.Admin.Mailboxes.ObjectStorage;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Bodies;
+namespace MailCluster.Admin.Mailboxes.ColdMail;
 
 /// <summary>Writes the rows of "store status" about cold mail.</summary>
 internal static class PackText

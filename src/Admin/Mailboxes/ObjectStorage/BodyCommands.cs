@@ -1,10 +1,11 @@
 using System.CommandLine;
 using System.Globalization;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.Mailboxes.ColdMail;
 using MailCluster.Admin.Operations;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Bodies;
+namespace MailCluster.Admin.Mailboxes.ObjectStorage;
 
 /// <summary>The subcommands of "store" that call a running node: status, move, audit and claim.</summary>
 internal sealed class BodyCommands(Terminal terminal)

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Bodies;
+namespace MailCluster.Admin.Mailboxes.ObjectStorage;
 
 /// <summary>The routes of <see cref="BodyOperations"/>.</summary>
 internal static class BodyEndpoints

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Bodies;
+namespace MailCluster.Admin.Mailboxes.ObjectStorage;
 
 internal sealed record StoreView(
     [property: Description("none, s3 or directory")] string Kind,

@@ -1,11 +1,12 @@
 using System.Globalization;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Mailboxes.ColdMail;
 using MailCluster.Admin.Operations;
-using MailCluster.Storage.Bodies;
-using MailCluster.Storage.Packs;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.ColdMail;
+using MailCluster.Storage.ObjectStorage;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Admin.Bodies;
+namespace MailCluster.Admin.Mailboxes.ObjectStorage;
 
 /// <param name="Rate">Bytes of mail per second, or null for the default.</param>
 internal sealed record StoreAuditRequest(bool IsQuick, bool DeletesOrphans, long? Rate);

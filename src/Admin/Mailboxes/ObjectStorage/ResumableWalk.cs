@@ -1,7 +1,7 @@
 using System.Text.Json;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 
-namespace MailCluster.Admin.Bodies;
+namespace MailCluster.Admin.Mailboxes.ObjectStorage;
 
 /// <param name="After">The "next" of the previous step, or null for the first step.</param>
 /// <param name="Resumes">The first step returns the sum of an interrupted run, if there is one.</param>

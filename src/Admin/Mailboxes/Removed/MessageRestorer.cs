@@ -1,13 +1,12 @@
 using System.Collections.Immutable;
 using MailCluster.Actors;
-using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Admin.Removed;
+namespace MailCluster.Admin.Mailboxes.Removed;
 
 /// <summary>
 /// Puts removed messages back into their folders, with their flags, keywords and dates. The node that owns the mailbox

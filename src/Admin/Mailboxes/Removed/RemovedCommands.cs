@@ -3,7 +3,7 @@ using System.Globalization;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Removed;
+namespace MailCluster.Admin.Mailboxes.Removed;
 
 /// <summary>The "removed" and "restore" subcommands of "mailbox" and "user".</summary>
 internal static class RemovedCommands

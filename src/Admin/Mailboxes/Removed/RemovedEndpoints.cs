@@ -2,7 +2,7 @@ using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Removed;
+namespace MailCluster.Admin.Mailboxes.Removed;
 
 /// <summary>The routes of <see cref="RemovedOperations"/>.</summary>
 internal static class RemovedEndpoints

@@ -4,9 +4,9 @@ using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Admin.Removed;
+namespace MailCluster.Admin.Mailboxes.Removed;
 
 /// <summary>Lists and restores removed messages and users (Quota.KeepRemovedMessages, KeepRemovedUsers).</summary>
 internal sealed class RemovedOperations(

@@ -3,8 +3,9 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Removed;
+namespace MailCluster.Admin.Mailboxes.Removed;
 
 /// <summary>Checks that a tenant's restore stays within the quotas. Only the host may restore beyond them.</summary>
 internal sealed class RestoreRoom(IRemovedStore removed, IQuotaStore store, MailboxQuotas quotas, ISqlEngine engine)

@@ -3,7 +3,7 @@ using System.Globalization;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Cluster;
+namespace MailCluster.Admin.Maintenance.Cluster;
 
 internal static class ClusterCommand
 {

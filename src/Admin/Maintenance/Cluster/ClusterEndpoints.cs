@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Cluster;
+namespace MailCluster.Admin.Maintenance.Cluster;
 
 /// <summary>The routes of <see cref="ClusterOperations"/>.</summary>
 internal static class ClusterEndpoints

@@ -4,7 +4,7 @@ using MailCluster.Cluster;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Cluster;
 
-namespace MailCluster.Admin.Cluster;
+namespace MailCluster.Admin.Maintenance.Cluster;
 
 /// <summary>Shows the cluster and drains its nodes. Any node can do both.</summary>
 /// <param name="cluster">Null on a single node.</param>

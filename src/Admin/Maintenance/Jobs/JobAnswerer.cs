@@ -1,8 +1,8 @@
 using System.Text.Json;
 using MailCluster.Actors.Jobs;
-using MailCluster.Admin.Nodes;
+using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Jobs;
+namespace MailCluster.Admin.Maintenance.Jobs;
 
 /// <summary>Reports the state of this node's jobs.</summary>
 internal sealed class JobAnswerer(JobRunner runner) : INodeAnswerer

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Jobs;
+namespace MailCluster.Admin.Maintenance.Jobs;
 
 /// <summary>The "jobs" command.</summary>
 internal static class JobCommand

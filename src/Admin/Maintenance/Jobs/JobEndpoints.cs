@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Jobs;
+namespace MailCluster.Admin.Maintenance.Jobs;
 
 /// <summary>The route of <see cref="JobOperations"/>.</summary>
 internal static class JobEndpoints

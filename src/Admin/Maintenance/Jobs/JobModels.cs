@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Jobs;
+namespace MailCluster.Admin.Maintenance.Jobs;
 
 internal sealed record JobView(
     string Name,

@@ -1,8 +1,7 @@
 using System.Text.Json;
-using MailCluster.Admin.Nodes;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Jobs;
+namespace MailCluster.Admin.Maintenance.Jobs;
 
 /// <summary>Shows the background jobs of all nodes.</summary>
 internal sealed class JobOperations(NodeQuestions nodes)

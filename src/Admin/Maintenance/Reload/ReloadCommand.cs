@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Reload;
+namespace MailCluster.Admin.Maintenance.Reload;
 
 /// <summary>The "reload" command.</summary>
 internal static class ReloadCommand

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Reload;
+namespace MailCluster.Admin.Maintenance.Reload;
 
 /// <summary>The route of <see cref="ReloadOperations"/>.</summary>
 internal static class ReloadEndpoints

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Reload;
+namespace MailCluster.Admin.Maintenance.Reload;
 
 internal sealed record ReloadView(
     string Node,

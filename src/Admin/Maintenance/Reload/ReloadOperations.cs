@@ -1,7 +1,7 @@
 using MailCluster.Admin.Operations;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Admin.Reload;
+namespace MailCluster.Admin.Maintenance.Reload;
 
 /// <summary>Applies the configuration file to the running node. If it refuses, nothing has changed.</summary>
 internal interface IConfigurationReload

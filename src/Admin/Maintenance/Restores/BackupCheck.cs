@@ -1,10 +1,10 @@
+using MailCluster.Admin.Accounts.Tenants;
+using MailCluster.Admin.Migration.MailUploads;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Tenants;
-using MailCluster.Admin.Uploads;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Backups;
 
-namespace MailCluster.Admin.Restores;
+namespace MailCluster.Admin.Maintenance.Restores;
 
 /// <summary>Keeps a damaged backup or upload from writing rows that the rest of the program cannot read.</summary>
 internal static class BackupCheck

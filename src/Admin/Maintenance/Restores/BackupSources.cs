@@ -3,7 +3,7 @@ using MailCluster.Admin.Operations;
 using MailCluster.Storage;
 using MailCluster.Storage.Backups;
 
-namespace MailCluster.Admin.Restores;
+namespace MailCluster.Admin.Maintenance.Restores;
 
 /// <summary>
 /// The backups that the node's configuration offers. A request can only pick one of them by name, so it never chooses

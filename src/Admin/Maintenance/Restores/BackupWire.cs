@@ -7,7 +7,7 @@ using System.Text.Json.Serialization;
 using MailCluster.Storage;
 using MailCluster.Storage.Backups;
 
-namespace MailCluster.Admin.Restores;
+namespace MailCluster.Admin.Maintenance.Restores;
 
 /// <summary>
 /// The form in which the command line sends part of a backup to a node. Each item is its length in four bytes, most

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Collections;
+using MailCluster.Admin.Calendars.Collections;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Storage.Backups;
 
-namespace MailCluster.Admin.Restores;
+namespace MailCluster.Admin.Maintenance.Restores;
 
 /// <summary>
 /// Puts back the calendars, address books and items of a backup that a user lacks. Items that exist keep their present

@@ -2,13 +2,13 @@ using MailCluster.Actors;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Uploads;
+using MailCluster.Admin.Migration.MailUploads;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Backups;
 
-namespace MailCluster.Admin.Restores;
+namespace MailCluster.Admin.Maintenance.Restores;
 
 /// <summary>
 /// Puts the messages of a backup into a mailbox that lacks them. The mailbox's owner gives each a new UID and a new

@@ -4,7 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Admin.Restores;
+namespace MailCluster.Admin.Maintenance.Restores;
 
 /// <summary>
 /// The messages that a mailbox had when its restore began. A message is recognized by its time of arrival, its size

@@ -1,12 +1,12 @@
 using System.CommandLine;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Access.SealedPasswords;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Sealing;
 using MailCluster.Storage;
 using MailCluster.Storage.Backups;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Restores;
+namespace MailCluster.Admin.Maintenance.Restores;
 
 /// <summary>The commands "tenant restore-backup", "mailbox restore-backup" and "restores".</summary>
 internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool isTenant)

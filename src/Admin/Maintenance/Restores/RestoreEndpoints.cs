@@ -3,7 +3,7 @@ using MailCluster.Admin.Operations;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.OpenApi;
 
-namespace MailCluster.Admin.Restores;
+namespace MailCluster.Admin.Maintenance.Restores;
 
 /// <summary>The routes of <see cref="RestoreOperations"/>.</summary>
 internal static class RestoreEndpoints

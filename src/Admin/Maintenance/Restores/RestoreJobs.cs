@@ -2,18 +2,20 @@ using System.Text.Json;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Exports;
-using MailCluster.Admin.Lifecycle;
+using MailCluster.Admin.Migration.Exports;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Terms.Lifecycle;
 using MailCluster.Intake;
 using MailCluster.Storage.Backups;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Maintenance;
+using MailCluster.Storage.Stores.Migration.Settings;
+using MailCluster.Storage.Stores.Terms;
 using Microsoft.Extensions.Hosting;
 
-namespace MailCluster.Admin.Restores;
+namespace MailCluster.Admin.Maintenance.Restores;
 
 /// <summary>Runs restores on this node, and keeps their progress in the store, where any node can read it.</summary>
 internal sealed partial class RestoreJobs(

@@ -1,13 +1,14 @@
 using System.Globalization;
 using System.Text.Json;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.Tenants;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Tenants;
 using MailCluster.Frontend.Admin;
 using MailCluster.Storage;
 using MailCluster.Storage.Backups;
+using MailCluster.Storage.Stores.Maintenance;
 
-namespace MailCluster.Admin.Restores;
+namespace MailCluster.Admin.Maintenance.Restores;
 
 /// <summary>
 /// Restores one tenant or mailbox from a backup into the running store. Only the host may, because a backup holds all

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Collections;
+using MailCluster.Admin.Calendars.Collections;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Storage.Backups;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 
-namespace MailCluster.Admin.Restores;
+namespace MailCluster.Admin.Maintenance.Restores;
 
 /// <summary>Applies the entries of one backup to the running store, in their order, and counts what it does.</summary>
 /// <param name="open">Creates the object that restores the messages of a mailbox.</param>

@@ -1,11 +1,11 @@
 using System.Text;
-using MailCluster.Admin.Sieve;
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Backups;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 
-namespace MailCluster.Admin.Restores;
+namespace MailCluster.Admin.Maintenance.Restores;
 
 /// <summary>Adapts the settings and filters of a restored user to the renames since the backup.</summary>
 /// <param name="renamed">The present addresses, by the folded addresses that they had in the backup.</param>

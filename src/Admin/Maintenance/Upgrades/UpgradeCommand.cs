@@ -2,7 +2,7 @@ using System.CommandLine;
 using MailCluster.Actors;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Upgrades;
+namespace MailCluster.Admin.Maintenance.Upgrades;
 
 /// <summary>The "upgrade" commands that need a running node.</summary>
 internal static class UpgradeCommand

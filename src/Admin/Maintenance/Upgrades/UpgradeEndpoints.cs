@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Upgrades;
+namespace MailCluster.Admin.Maintenance.Upgrades;
 
 /// <summary>The routes of <see cref="UpgradeOperations"/>.</summary>
 internal static class UpgradeEndpoints

@@ -4,7 +4,7 @@ using MailCluster.Actors.Jobs;
 using MailCluster.Admin.Operations;
 using MailCluster.Storage.Upgrades;
 
-namespace MailCluster.Admin.Upgrades;
+namespace MailCluster.Admin.Maintenance.Upgrades;
 
 /// <summary>Finishes the upgrade, on request or after its running time.</summary>
 internal sealed partial class UpgradeFinisher(

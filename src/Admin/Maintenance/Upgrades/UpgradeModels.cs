@@ -5,7 +5,7 @@ using MailCluster.Actors;
 using MailCluster.Storage.Upgrades;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Upgrades;
+namespace MailCluster.Admin.Maintenance.Upgrades;
 
 /// <param name="FinishAfter">Zero if only the command finishes an upgrade.</param>
 internal sealed record UpgradeSettings(TimeSpan FinishAfter)

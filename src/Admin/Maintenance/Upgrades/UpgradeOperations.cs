@@ -2,7 +2,7 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Admin.Operations;
 using MailCluster.Storage.Upgrades;
 
-namespace MailCluster.Admin.Upgrades;
+namespace MailCluster.Admin.Maintenance.Upgrades;
 
 /// <summary>Shows the state of the upgrade, and finishes it.</summary>
 internal sealed class UpgradeOperations(

@@ -1,11 +1,11 @@
 using System.Text.Json;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Collections;
+using MailCluster.Admin.Calendars.Collections;
 using MailCluster.Calendars.Files;
 using MailCluster.Shared;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>Adds a user's calendars and address books to an export. Empty default collections are left out.</summary>
 internal sealed class CollectionExport(ICollectionStore store, ExportArchive archive)

@@ -2,7 +2,7 @@ using System.Formats.Tar;
 using System.Text;
 using MailCluster.Storage;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>Writes the files of an export as a tar archive. Only their owner may read them.</summary>
 internal sealed class ExportArchive(TarWriter tar, DateTimeOffset now, CancellationToken cancellationToken)

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 internal static class ExportCommand
 {

@@ -1,6 +1,6 @@
 using MailCluster.Storage.Declarations;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>Says from the declarations what an export contains, and what it leaves out.</summary>
 internal static class ExportContents

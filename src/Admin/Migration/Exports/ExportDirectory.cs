@@ -2,7 +2,7 @@ using System.Formats.Tar;
 using System.Text.Json;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>Unpacks an export into a directory while it is downloaded. Only the owner may read the files.</summary>
 internal sealed class ExportDirectory

@@ -2,7 +2,7 @@ using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using Microsoft.AspNetCore.Mvc;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>The routes of <see cref="ExportOperations"/>.</summary>
 internal static class ExportEndpoints

@@ -1,6 +1,6 @@
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>Describes and checks the fields that all requests for the import of an export have.</summary>
 internal static class ExportFields

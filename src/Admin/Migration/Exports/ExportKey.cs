@@ -3,7 +3,7 @@ using System.Text;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Secrets;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>The key of an export's secrets. It is derived from the passphrase with PBKDF2 (RFC 8018 §5.2).</summary>
 internal sealed class ExportKey(string passphrase, byte[] salt)

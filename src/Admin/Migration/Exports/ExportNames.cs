@@ -4,7 +4,7 @@ using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>The file names of an export. No name that a user has chosen can leave its directory.</summary>
 internal static class ExportNames

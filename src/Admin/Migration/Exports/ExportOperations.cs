@@ -2,10 +2,12 @@ using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Migration;
+using MailCluster.Storage.Stores.Migration.Settings;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>
 /// Exports a mailbox or a tenant. An export reveals mail, so it needs the permission to change what it contains, which

@@ -2,7 +2,7 @@ using System.Globalization;
 using MailCluster.Actors.Storage;
 using Microsoft.Net.Http.Headers;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>Sends an export as a download, for the API and the console.</summary>
 internal sealed partial class ExportResult(MailExport export) : IResult

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>Reads the messages of one export, one at a time and in pieces, and counts them.</summary>
 internal sealed class ExportedBodies(IBodyStore bodies, CancellationToken cancellationToken)

@@ -2,7 +2,7 @@ using System.Globalization;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>A folder as it was when its export began.</summary>
 /// <param name="ForeignUniqueIds">The POP3 unique-ids that came from another server, by message number.</param>

@@ -6,15 +6,16 @@ using System.Text.Json;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Forwarding;
-using MailCluster.Admin.Sieve;
+using MailCluster.Admin.Accounts.Forwarding;
+using MailCluster.Admin.Filters.Sieve;
+using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration;
+using MailCluster.Storage.Stores.Migration.Settings;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>The contents of an export.</summary>
 /// <param name="User">The only user to export, or null for all users of the domains.</param>

@@ -3,7 +3,7 @@ using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>
 /// Writes folders as Maildir++, with Dovecot's files for UIDs, keywords and subscriptions. Messages keep every byte,

@@ -6,7 +6,7 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>
 /// Writes each folder as an mboxrd file, with flags and keywords in the header fields that Dovecot and mutt use. A tar

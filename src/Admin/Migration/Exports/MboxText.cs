@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>
 /// Converts one message to its form in an mboxrd file (RFC 4155), in pieces of any size. Lines end in LF, and a line

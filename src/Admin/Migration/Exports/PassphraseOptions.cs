@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>Gets the passphrase of an export. It is never an argument, because other users can list those.</summary>
 internal sealed class PassphraseOptions

@@ -1,24 +1,26 @@
 using System.Globalization;
 using System.Text.Json;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sending;
-using MailCluster.Admin.AutoReplies;
-using MailCluster.Admin.Directories;
-using MailCluster.Admin.Dkim;
-using MailCluster.Admin.Groups;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.AutoReplies;
+using MailCluster.Admin.Accounts.Ldap;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sending;
+using MailCluster.Admin.Outbound.Dkim;
+using MailCluster.Admin.Outbound.SendingLimits;
+using MailCluster.Admin.Sharing.Groups;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Sieve;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Domains;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>
 /// Checks the imported values that have a syntax of their own, with the code that reads them later. Their types and

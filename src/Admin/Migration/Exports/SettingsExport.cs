@@ -1,8 +1,8 @@
 using System.Text.Json;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>
 /// Adds the declared settings to an export, in parts that an import applies in one transaction each. With a key, each

@@ -2,9 +2,9 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 
-namespace MailCluster.Admin.Exports;
+namespace MailCluster.Admin.Migration.Exports;
 
 /// <summary>Applies one part of an export's settings to a tenant whose users have been imported.</summary>
 internal sealed class SettingsImportOperations(

@@ -3,7 +3,7 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 
-namespace MailCluster.Admin.Passes;
+namespace MailCluster.Admin.Migration.ImportPasses;
 
 /// <summary>
 /// A digest of a whole message that is the same in a Maildir, in an mbox and over IMAP. It ignores CR, a missing last

@@ -2,7 +2,7 @@ using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using Microsoft.AspNetCore.Mvc;
 
-namespace MailCluster.Admin.Passes;
+namespace MailCluster.Admin.Migration.ImportPasses;
 
 /// <summary>The routes of <see cref="PassOperations"/> and <see cref="PassLookups"/>.</summary>
 internal static class PassEndpoints

@@ -1,12 +1,12 @@
 using System.Globalization;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Migration.Exports;
+using MailCluster.Admin.Migration.MailUploads;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Uploads;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Migration;
 
-namespace MailCluster.Admin.Passes;
+namespace MailCluster.Admin.Migration.ImportPasses;
 
 /// <summary>Tells an import what is here already, where the mailbox's own marks do not show it.</summary>
 internal sealed class PassLookups(CallerDirectory lookup, IMailStore store, ImportMarkStore marks, TimeProvider time)

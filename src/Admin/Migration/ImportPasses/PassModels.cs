@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Passes;
+namespace MailCluster.Admin.Migration.ImportPasses;
 
 internal sealed record PassFolder(
     int Number,

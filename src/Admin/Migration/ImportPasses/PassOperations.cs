@@ -1,14 +1,15 @@
 using MailCluster.Actors;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Migration.MailUploads;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Uploads;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Migration;
 
-namespace MailCluster.Admin.Passes;
+namespace MailCluster.Admin.Migration.ImportPasses;
 
 /// <summary>
 /// Lets a later pass of an import see what earlier passes stored, and apply the changes at the source. The importer

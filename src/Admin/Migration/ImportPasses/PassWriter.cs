@@ -1,14 +1,14 @@
 using MailCluster.Actors;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Uploads;
+using MailCluster.Admin.Migration.MailUploads;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Migration;
 
-namespace MailCluster.Admin.Passes;
+namespace MailCluster.Admin.Migration.ImportPasses;
 
 /// <summary>Makes the changes of one request of a pass. Each change can be repeated safely.</summary>
 /// <exception cref="AskFailedException">Thrown by any method if the mailbox cannot be changed now.</exception>

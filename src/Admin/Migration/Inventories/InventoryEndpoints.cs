@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Inventories;
+namespace MailCluster.Admin.Migration.Inventories;
 
 /// <summary>The routes of <see cref="InventoryOperations"/>.</summary>
 internal static class InventoryEndpoints

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Inventories;
+namespace MailCluster.Admin.Migration.Inventories;
 
 internal sealed record InventoryFolderView(
     int Number, string Name, string? SpecialUse, uint UidValidity, bool IsSubscribed, uint UidNext = 0);

@@ -4,10 +4,10 @@ using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Migration;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Inventories;
+namespace MailCluster.Admin.Migration.Inventories;
 
 /// <summary>Lists what a mailbox contains, for "move verify". It reveals digests of the content only.</summary>
 internal sealed class InventoryOperations(

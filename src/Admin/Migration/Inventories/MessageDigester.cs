@@ -3,7 +3,7 @@ using System.Buffers.Text;
 using System.Security.Cryptography;
 using MailCluster.Shared.Wire;
 
-namespace MailCluster.Admin.Inventories;
+namespace MailCluster.Admin.Migration.Inventories;
 
 /// <summary>
 /// Computes the digests by which both sides of a move are compared. The header's digest ignores white space and colons,

@@ -1,13 +1,12 @@
 using MailCluster.Actors;
-using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Admin.Uploads;
+namespace MailCluster.Admin.Migration.MailUploads;
 
 /// <summary>Prepares the folders that receive the messages of another server.</summary>
 internal sealed class FolderOperations(CallerDirectory lookup, OpenFolders folders, AuditLog auditLog)

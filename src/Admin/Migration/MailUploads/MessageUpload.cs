@@ -5,7 +5,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Cluster;
 using Microsoft.AspNetCore.WebUtilities;
 
-namespace MailCluster.Admin.Uploads;
+namespace MailCluster.Admin.Migration.MailUploads;
 
 /// <summary>
 /// Reads the messages of an upload one by one. Each gets its position in the mailbox before the next is read, and their

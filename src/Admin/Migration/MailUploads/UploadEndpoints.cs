@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.WebUtilities;
 using Microsoft.Net.Http.Headers;
 using Microsoft.OpenApi;
 
-namespace MailCluster.Admin.Uploads;
+namespace MailCluster.Admin.Migration.MailUploads;
 
 /// <summary>The routes of <see cref="UploadOperations"/> and <see cref="FolderOperations"/>.</summary>
 internal static class UploadEndpoints

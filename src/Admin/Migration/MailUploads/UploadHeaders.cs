@@ -6,7 +6,7 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using Microsoft.AspNetCore.WebUtilities;
 
-namespace MailCluster.Admin.Uploads;
+namespace MailCluster.Admin.Migration.MailUploads;
 
 /// <summary>The MIME part headers of one uploaded message.</summary>
 internal sealed record UploadHeaders(string Key, MessageOrigin Origin, ImportPlace? Place, string? Note)

@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Uploads;
+namespace MailCluster.Admin.Migration.MailUploads;
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(UploadAnswer))]

@@ -1,10 +1,10 @@
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Intake;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 using Microsoft.AspNetCore.WebUtilities;
 
-namespace MailCluster.Admin.Uploads;
+namespace MailCluster.Admin.Migration.MailUploads;
 
 /// <summary>
 /// Stores messages from another server in a mailbox, in order and each exactly once. Uploads ignore quotas, so only the

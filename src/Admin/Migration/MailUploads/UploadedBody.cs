@@ -1,11 +1,11 @@
 using System.Buffers;
 using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
 using MailCluster.Shared;
 using MailCluster.Shared.Wire;
 
-namespace MailCluster.Admin.Uploads;
+namespace MailCluster.Admin.Migration.MailUploads;
 
 /// <summary>
 /// Reads one uploaded message without changing it. The head stays in memory, and the rest is staged in the store in

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Moves;
+namespace MailCluster.Admin.Migration.Moves;
 
 /// <summary>The routes of <see cref="MoveOperations"/>.</summary>
 internal static class MoveEndpoints

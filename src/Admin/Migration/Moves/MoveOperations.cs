@@ -1,11 +1,12 @@
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Queue;
+using MailCluster.Admin.Outbound.Queue;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Stores.Migration;
 
-namespace MailCluster.Admin.Moves;
+namespace MailCluster.Admin.Migration.Moves;
 
 /// <summary>Changes the state of users who move between servers. Like an import, it is the host's work.</summary>
 internal sealed class MoveOperations(

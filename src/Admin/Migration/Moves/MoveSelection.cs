@@ -1,12 +1,12 @@
 using System.CommandLine;
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.Tenants;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Domains;
-using MailCluster.Admin.Tenants;
-using MailCluster.Admin.Users;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Moves;
+namespace MailCluster.Admin.Migration.Moves;
 
 /// <summary>The arguments with which the "move" commands select users: addresses, domains, or a tenant.</summary>
 internal sealed class MoveSelection

@@ -3,14 +3,14 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Collections;
+using MailCluster.Admin.Calendars.Collections;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Backups;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Migration.Settings;
 
-namespace MailCluster.Admin.Moves;
+namespace MailCluster.Admin.Migration.Moves;
 
 /// <summary>Copies collections between clusters. Items keep their names and bytes, and no mail is sent.</summary>
 internal sealed class MovedCollectionOperations(

@@ -1,9 +1,9 @@
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Domains;
 using MailCluster.Storage.Declarations;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 
-namespace MailCluster.Admin.Moves;
+namespace MailCluster.Admin.Migration.Moves;
 
 /// <summary>The reading requests of <see cref="MovedDataEndpoints"/>.</summary>
 internal static class MovedDataClient

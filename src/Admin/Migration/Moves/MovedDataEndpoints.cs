@@ -1,9 +1,9 @@
-using MailCluster.Admin.Exports;
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Migration.Exports;
 using MailCluster.Admin.Operations;
 using Microsoft.AspNetCore.Mvc;
 
-namespace MailCluster.Admin.Moves;
+namespace MailCluster.Admin.Migration.Moves;
 
 /// <summary>The routes by which "move run" and "move verify" read and change both clusters.</summary>
 internal static class MovedDataEndpoints

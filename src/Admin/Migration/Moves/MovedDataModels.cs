@@ -3,9 +3,9 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Actors.Collections;
 using MailCluster.Storage.Backups;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Migration.Settings;
 
-namespace MailCluster.Admin.Moves;
+namespace MailCluster.Admin.Migration.Moves;
 
 internal sealed record SettingChanges(
     [property: Description("Each has the digest of the value to replace, and the new rows. No rows remove the value")]

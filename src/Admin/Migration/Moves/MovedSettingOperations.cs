@@ -1,12 +1,12 @@
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Migration.Exports;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Migration.Settings;
 
-namespace MailCluster.Admin.Moves;
+namespace MailCluster.Admin.Migration.Moves;
 
 /// <summary>Reads and replaces settings for a move. They include secrets, so only the host may do either.</summary>
 internal sealed class MovedSettingOperations(

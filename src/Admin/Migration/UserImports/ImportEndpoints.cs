@@ -3,7 +3,7 @@ using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using Microsoft.AspNetCore.Mvc;
 
-namespace MailCluster.Admin.UserImports;
+namespace MailCluster.Admin.Migration.UserImports;
 
 /// <summary>The routes of <see cref="ImportOperations"/> and <see cref="LoginOperations"/>.</summary>
 internal static class ImportEndpoints

@@ -2,21 +2,21 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Aliases;
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Access.PasswordRules;
+using MailCluster.Admin.Access.SealedPasswords;
+using MailCluster.Admin.Accounts.Aliases;
+using MailCluster.Admin.Accounts.Tenants;
+using MailCluster.Admin.Domains.HostedRouting;
+using MailCluster.Admin.Migration.Exports;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.PasswordRules;
-using MailCluster.Admin.Plans;
-using MailCluster.Admin.Routing;
-using MailCluster.Admin.Sealing;
-using MailCluster.Admin.Tenants;
+using MailCluster.Admin.Terms.Plans;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Migration.Settings;
 
-namespace MailCluster.Admin.UserImports;
+namespace MailCluster.Admin.Migration.UserImports;
 
 /// <summary>Adds the users and aliases of another server in one commit.</summary>
 internal sealed class ImportOperations(

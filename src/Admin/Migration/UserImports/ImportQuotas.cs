@@ -4,7 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.UserImports;
+namespace MailCluster.Admin.Migration.UserImports;
 
 /// <summary>Keeps a tenant from using an import to give a mailbox more storage than its domain allows.</summary>
 internal sealed class ImportQuotas(

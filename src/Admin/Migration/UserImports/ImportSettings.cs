@@ -6,7 +6,7 @@ using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Admin.UserImports;
+namespace MailCluster.Admin.Migration.UserImports;
 
 /// <summary>Checks the plan, the language and the recovery address of imported users.</summary>
 internal sealed class ImportSettings(AccountDirectory directory, SystemMail mail)

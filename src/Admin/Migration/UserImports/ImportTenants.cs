@@ -1,11 +1,11 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.Tenants;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Tenants;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 
-namespace MailCluster.Admin.UserImports;
+namespace MailCluster.Admin.Migration.UserImports;
 
 /// <summary>Decides which tenant owns each domain of an import whose rows name tenants.</summary>
 internal sealed class ImportTenants(IDirectoryStore directory, ITenantStore tenants)

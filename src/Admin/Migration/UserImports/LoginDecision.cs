@@ -1,8 +1,8 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Migration;
 
-namespace MailCluster.Admin.UserImports;
+namespace MailCluster.Admin.Migration.UserImports;
 
 /// <summary>Decides what one user gets from the old server's list, and describes it. It does no I/O.</summary>
 internal sealed class LoginDecision

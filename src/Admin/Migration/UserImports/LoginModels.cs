@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.UserImports;
+namespace MailCluster.Admin.Migration.UserImports;
 
 internal sealed record ListedLogin(
     string Address,

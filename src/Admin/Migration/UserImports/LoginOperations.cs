@@ -5,8 +5,12 @@ using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Migration;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.UserImports;
+namespace MailCluster.Admin.Migration.UserImports;
 
 /// <summary>
 /// Compares the passwords and locks of existing users with the list of an old server, and carries the changes of those

@@ -2,7 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.UserImports;
+namespace MailCluster.Admin.Migration.UserImports;
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(NewImport))]

@@ -1,11 +1,12 @@
 using System.Security.Cryptography;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.DnsRecords;
+using MailCluster.Admin.Domains.DnsRecords;
 using MailCluster.Admin.Operations;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Outbound.Dkim;
 
-namespace MailCluster.Admin.Dkim;
+namespace MailCluster.Admin.Outbound.Dkim;
 
 /// <summary>Looks for the records of pending DKIM keys, so that signing starts without anybody asking.</summary>
 /// <param name="services">Provides the resolver, which is created at the first lookup.</param>

@@ -3,7 +3,7 @@ using System.Globalization;
 using MailCluster.Admin.Commands;
 using MailCluster.Remote.Signing;
 
-namespace MailCluster.Admin.Dkim;
+namespace MailCluster.Admin.Outbound.Dkim;
 
 /// <summary>The "domain key import" and "domain key settings" commands.</summary>
 internal static class DkimCommands

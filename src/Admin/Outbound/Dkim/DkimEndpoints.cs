@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Dkim;
+namespace MailCluster.Admin.Outbound.Dkim;
 
 /// <summary>The routes of <see cref="DkimOperations"/>.</summary>
 internal static class DkimEndpoints

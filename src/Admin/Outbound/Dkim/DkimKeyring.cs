@@ -4,9 +4,10 @@ using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Stores.Outbound.Dkim;
 
-namespace MailCluster.Admin.Dkim;
+namespace MailCluster.Admin.Outbound.Dkim;
 
 /// <summary>
 /// Moves a domain's DKIM keys through their life: pending until DNS shows the record, signing, and replaced by a newer

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Dkim;
+namespace MailCluster.Admin.Outbound.Dkim;
 
 /// <summary>The values of <see cref="SigningKeyView.State"/>.</summary>
 internal static class DkimKeyState

@@ -4,8 +4,9 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Outbound.Dkim;
 
-namespace MailCluster.Admin.Dkim;
+namespace MailCluster.Admin.Outbound.Dkim;
 
 /// <summary>Rotates DKIM keys on schedule, one domain at a time.</summary>
 internal sealed partial class DkimRotation(

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Globalization;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Operations;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Feedback;
+namespace MailCluster.Admin.Outbound.Feedback;
 
 /// <summary>The commands "domain reports" and "complaint".</summary>
 internal static class FeedbackCommands

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Feedback;
+namespace MailCluster.Admin.Outbound.Feedback;
 
 /// <summary>The routes of <see cref="FeedbackOperations"/>.</summary>
 internal static class FeedbackEndpoints

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Feedback;
+namespace MailCluster.Admin.Outbound.Feedback;
 
 internal sealed record DomainReportsView(
     [property: Description("The address for rua=, or null if the host reads no reports")] string? Address,

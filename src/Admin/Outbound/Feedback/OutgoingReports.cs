@@ -12,10 +12,10 @@ using MailCluster.Intake.Inspection;
 using MailCluster.Remote.Feedback;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
-using MailCluster.Storage.Stores.Feedback;
+using MailCluster.Storage.Stores.Outbound.Feedback;
 using MimeKit;
 
-namespace MailCluster.Admin.Feedback;
+namespace MailCluster.Admin.Outbound.Feedback;
 
 /// <summary>
 /// Sends the DMARC and TLS reports of the days that are over. A report is the host's own mail and has the null sender,

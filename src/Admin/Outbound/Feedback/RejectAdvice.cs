@@ -1,7 +1,7 @@
-using MailCluster.Storage.Stores.Feedback;
+using MailCluster.Storage.Stores.Outbound.Feedback;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Feedback;
+namespace MailCluster.Admin.Outbound.Feedback;
 
 /// <summary>
 /// Judges whether a domain can publish p=reject. Anybody can send a report, so each proved reporter is judged alone: a

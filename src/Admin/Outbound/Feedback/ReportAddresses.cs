@@ -5,9 +5,9 @@ using MailCluster.Remote.Dns;
 using MailCluster.Remote.Origin;
 using MailCluster.Remote.SenderChecks;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores.Feedback;
+using MailCluster.Storage.Stores.Outbound.Feedback;
 
-namespace MailCluster.Admin.Feedback;
+namespace MailCluster.Admin.Outbound.Feedback;
 
 /// <summary>The addresses that a domain has published for its reports.</summary>
 /// <param name="Record">The domain's DMARC record. Null for TLS reports.</param>

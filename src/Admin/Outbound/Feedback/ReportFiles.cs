@@ -4,9 +4,9 @@ using MailCluster.Actors.Feedback;
 using MailCluster.Remote.Feedback;
 using MailCluster.Remote.SenderChecks;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores.Feedback;
+using MailCluster.Storage.Stores.Outbound.Feedback;
 
-namespace MailCluster.Admin.Feedback;
+namespace MailCluster.Admin.Outbound.Feedback;
 
 /// <summary>Names one report that this host sends.</summary>
 /// <param name="From">The report's author, whose domain is the submitter.</param>

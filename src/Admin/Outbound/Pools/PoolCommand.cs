@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Pools;
+namespace MailCluster.Admin.Outbound.Pools;
 
 /// <summary>The "pool" commands.</summary>
 internal static class PoolCommand

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Pools;
+namespace MailCluster.Admin.Outbound.Pools;
 
 /// <summary>The routes of <see cref="PoolOperations"/>.</summary>
 internal static class PoolEndpoints

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Pools;
+namespace MailCluster.Admin.Outbound.Pools;
 
 internal sealed record NewPoolAddress(
     [property: Description("An IPv4 or IPv6 address of a node")] string Address,

@@ -4,11 +4,12 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sending;
-using MailCluster.Admin.Nodes;
+using MailCluster.Admin.Operations;
 using MailCluster.Cluster;
 using MailCluster.Remote.Signing;
+using MailCluster.Storage.Stores.Outbound;
 
-namespace MailCluster.Admin.Pools;
+namespace MailCluster.Admin.Outbound.Pools;
 
 /// <summary>Answers which of the given source addresses this node can send from.</summary>
 internal sealed class SourceAddressAnswerer(LocalAddresses addresses, OutboundOptions options) : INodeAnswerer
@@ -30,7 +31,7 @@ internal sealed class PoolNodes(
     private readonly BriefCache<bool, Reported?> _reported = new(1, TimeSpan.FromSeconds(2), time);
 
     private readonly BriefCache<SourcePool, ImmutableArray<PoolNode>> _answered =
-        new(Storage.Stores.SourcePoolStore.AddressesMax, TimeSpan.FromSeconds(10), time);
+        new(SourcePoolStore.AddressesMax, TimeSpan.FromSeconds(10), time);
 
     /// <summary>Returns the addresses of all pools, and a digest that changes with them.</summary>
     public static (string[] Addresses, string Digest) AddressesOf(SendingRules rules)

@@ -4,12 +4,12 @@ using System.Net.Sockets;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sending;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sending;
+using MailCluster.Admin.Outbound.SendingLimits;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Outbound;
 
-namespace MailCluster.Admin.Pools;
+namespace MailCluster.Admin.Outbound.Pools;
 
 /// <summary>Manages the pools of source addresses. <see cref="SendingOperations"/> assigns them.</summary>
 internal sealed class PoolOperations(SourcePoolStore store, PoolNodes nodes, OutboundOptions options)

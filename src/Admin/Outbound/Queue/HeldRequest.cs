@@ -1,6 +1,6 @@
 using System.ComponentModel;
 
-namespace MailCluster.Admin.Queue;
+namespace MailCluster.Admin.Outbound.Queue;
 
 /// <summary>Selects held messages to release or remove.</summary>
 internal readonly record struct HeldRequest(

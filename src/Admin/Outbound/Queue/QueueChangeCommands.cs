@@ -3,7 +3,7 @@ using System.Globalization;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Queue;
+namespace MailCluster.Admin.Outbound.Queue;
 
 /// <summary>The "queue why", "queue hold", "queue release" and "queue remove" commands.</summary>
 internal static class QueueChangeCommands

@@ -6,7 +6,7 @@ using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Queue;
+namespace MailCluster.Admin.Outbound.Queue;
 
 internal static class QueueCommand
 {

@@ -2,7 +2,7 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote;
 
-namespace MailCluster.Admin.Queue;
+namespace MailCluster.Admin.Outbound.Queue;
 
 /// <summary>
 /// Adds domain failures to queue entries. A failure to reach a domain is stored once, not in each of its entries.

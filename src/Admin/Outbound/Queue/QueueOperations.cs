@@ -8,7 +8,7 @@ using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Admin.Queue;
+namespace MailCluster.Admin.Outbound.Queue;
 
 /// <summary>Manages accepted messages that have not yet reached their mailbox or their remote server.</summary>
 internal sealed class QueueOperations(

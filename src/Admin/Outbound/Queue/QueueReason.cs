@@ -4,7 +4,7 @@ using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Admin.Queue;
+namespace MailCluster.Admin.Outbound.Queue;
 
 /// <summary>Explains to an administrator why a message is still queued.</summary>
 internal static class QueueReason

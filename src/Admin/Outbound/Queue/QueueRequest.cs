@@ -1,6 +1,6 @@
 using System.ComponentModel;
 
-namespace MailCluster.Admin.Queue;
+namespace MailCluster.Admin.Outbound.Queue;
 
 /// <summary>Selects queue entries. An entry must match every value that is not null.</summary>
 internal readonly record struct QueueRequest(

@@ -10,7 +10,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Tracing;
 
-namespace MailCluster.Admin.Queue;
+namespace MailCluster.Admin.Outbound.Queue;
 
 /// <summary>Commits an administrator's changes to the queue and notifies the actors that deliver the mail.</summary>
 internal sealed class QueueWrites(

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.SendAs;
+namespace MailCluster.Admin.Outbound.SendAs;
 
 /// <summary>The "send-as" commands.</summary>
 internal static class SendAsCommand

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.SendAs;
+namespace MailCluster.Admin.Outbound.SendAs;
 
 /// <summary>The routes of <see cref="SendAsOperations"/>.</summary>
 internal static class SendAsEndpoints

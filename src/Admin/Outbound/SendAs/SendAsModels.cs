@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.SendAs;
+namespace MailCluster.Admin.Outbound.SendAs;
 
 internal sealed record SendAsView(
     [property: Description("An address, or *@domain for every address of a domain")] string Address,

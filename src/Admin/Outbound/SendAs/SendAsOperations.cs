@@ -5,9 +5,9 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Outbound;
 
-namespace MailCluster.Admin.SendAs;
+namespace MailCluster.Admin.Outbound.SendAs;
 
 /// <summary>Manages the grants that let a user send as addresses that do not lead to the user's mailbox.</summary>
 internal sealed class SendAsOperations(

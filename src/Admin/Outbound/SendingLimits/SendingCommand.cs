@@ -2,7 +2,7 @@ using System.CommandLine;
 using MailCluster.Actors.Sending;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Sending;
+namespace MailCluster.Admin.Outbound.SendingLimits;
 
 /// <summary>The "sending" commands.</summary>
 internal static class SendingCommand

@@ -2,7 +2,7 @@ using MailCluster.Actors.Sending;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Sending;
+namespace MailCluster.Admin.Outbound.SendingLimits;
 
 /// <summary>The routes of <see cref="SendingOperations"/>.</summary>
 internal static class SendingEndpoints

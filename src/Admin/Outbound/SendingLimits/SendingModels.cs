@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 using MailCluster.Actors.Sending;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Sending;
+namespace MailCluster.Admin.Outbound.SendingLimits;
 
 /// <summary>A field that is null is not changed, and "inherit" removes the stored value.</summary>
 internal sealed record SendingChange(

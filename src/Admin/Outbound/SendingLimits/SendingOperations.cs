@@ -4,9 +4,9 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Outbound;
 
-namespace MailCluster.Admin.Sending;
+namespace MailCluster.Admin.Outbound.SendingLimits;
 
 /// <summary>
 /// Manages the sending settings of the host, of tenants, domains and users, and of remote destinations. A tenant may

@@ -1,10 +1,10 @@
 using MailCluster.Actors.Sending;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Pools;
+using MailCluster.Admin.Outbound.Pools;
 using MailCluster.Shared.Text;
 using MailCluster.Shared.Translations;
 
-namespace MailCluster.Admin.Sending;
+namespace MailCluster.Admin.Outbound.SendingLimits;
 
 /// <summary>Names the sending settings for people, and parses their values.</summary>
 internal static class SendingText

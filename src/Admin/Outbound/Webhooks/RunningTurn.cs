@@ -1,6 +1,6 @@
-using MailCluster.Storage.Stores.Webhooks;
+using MailCluster.Storage.Stores.Outbound.Webhooks;
 
-namespace MailCluster.Admin.Webhooks;
+namespace MailCluster.Admin.Outbound.Webhooks;
 
 /// <summary>A series of requests to one webhook. If one of them is slow, another turn takes over the rest.</summary>
 internal sealed class RunningTurn

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Webhooks;
+namespace MailCluster.Admin.Outbound.Webhooks;
 
 /// <summary>The "webhook" command.</summary>
 internal static class WebhookCommand

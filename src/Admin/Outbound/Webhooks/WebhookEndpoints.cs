@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Webhooks;
+namespace MailCluster.Admin.Outbound.Webhooks;
 
 /// <summary>The routes of <see cref="WebhookOperations"/>.</summary>
 internal static class WebhookEndpoints

@@ -1,12 +1,12 @@
 using System.Globalization;
-using MailCluster.Actors.Webhooks;
+using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Remote.Webhooks;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Webhooks;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Outbound.Webhooks;
 
-namespace MailCluster.Admin.Webhooks;
+namespace MailCluster.Admin.Outbound.Webhooks;
 
 /// <summary>Manages the webhooks of the host and of the tenants.</summary>
 internal sealed class WebhookOperations(

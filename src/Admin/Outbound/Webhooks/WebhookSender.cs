@@ -6,9 +6,9 @@ using MailCluster.Actors;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Remote.Webhooks;
-using MailCluster.Storage.Stores.Webhooks;
+using MailCluster.Storage.Stores.Outbound.Webhooks;
 
-namespace MailCluster.Admin.Webhooks;
+namespace MailCluster.Admin.Outbound.Webhooks;
 
 /// <summary>
 /// Delivers the queued events. Each webhook gets turns of its own, so a slow one delays neither mail nor another

@@ -1,12 +1,12 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json.Serialization.Metadata;
+using MailCluster.Admin.Accounts.References;
+using MailCluster.Admin.Accounts.Renames;
+using MailCluster.Admin.Accounts.Tenants;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.References;
-using MailCluster.Admin.Renames;
-using MailCluster.Admin.Tenants;
 
-namespace MailCluster.Admin.Groups;
+namespace MailCluster.Admin.Sharing.Groups;
 
 /// <summary>The command "group".</summary>
 internal static class GroupCommand

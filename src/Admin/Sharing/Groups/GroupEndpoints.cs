@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Groups;
+namespace MailCluster.Admin.Sharing.Groups;
 
 /// <summary>The routes of <see cref="GroupOperations"/>.</summary>
 internal static class GroupEndpoints

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Groups;
+namespace MailCluster.Admin.Sharing.Groups;
 
 internal sealed record GroupView(
     string Name,

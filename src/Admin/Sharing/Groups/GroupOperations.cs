@@ -1,19 +1,20 @@
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Containment;
+using MailCluster.Admin.Accounts.References;
+using MailCluster.Admin.Accounts.Renames;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.References;
-using MailCluster.Admin.Renames;
+using MailCluster.Admin.Terms.Containment;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Scim;
 using MailCluster.Shared.Sharing;
-using MailCluster.Storage.References;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts.References;
 using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Groups;
+namespace MailCluster.Admin.Sharing.Groups;
 
 /// <summary>Manages the groups of a tenant. A group is a flat list of the tenant's users.</summary>
 internal sealed class GroupOperations(

@@ -1,6 +1,6 @@
 using MailCluster.Shared.Sharing;
 
-namespace MailCluster.Admin.Groups;
+namespace MailCluster.Admin.Sharing.Groups;
 
 /// <summary>The rules for the name of a group, and the words for <see cref="GroupWriters"/>.</summary>
 internal static class GroupText

@@ -1,12 +1,12 @@
 using System.CommandLine;
+using MailCluster.Admin.Accounts.References;
+using MailCluster.Admin.Accounts.Renames;
+using MailCluster.Admin.Accounts.Search;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.References;
-using MailCluster.Admin.Renames;
-using MailCluster.Admin.Search;
-using MailCluster.Admin.Shares;
+using MailCluster.Admin.Sharing.Shares;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Admin.SharedMailboxes;
+namespace MailCluster.Admin.Sharing.SharedMailboxes;
 
 /// <summary>The "shared-mailbox" commands.</summary>
 internal static class SharedMailboxCommand

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.SharedMailboxes;
+namespace MailCluster.Admin.Sharing.SharedMailboxes;
 
 /// <summary>The routes of <see cref="SharedMailboxOperations"/>.</summary>
 internal static class SharedMailboxEndpoints

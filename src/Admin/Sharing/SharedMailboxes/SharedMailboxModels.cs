@@ -1,9 +1,9 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using MailCluster.Admin.Shares;
+using MailCluster.Admin.Sharing.Shares;
 
-namespace MailCluster.Admin.SharedMailboxes;
+namespace MailCluster.Admin.Sharing.SharedMailboxes;
 
 internal sealed record SharedMailboxView(
     string Address, string? Name, bool Suspended,

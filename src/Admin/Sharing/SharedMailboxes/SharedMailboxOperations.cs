@@ -1,17 +1,16 @@
-using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Names;
+using MailCluster.Admin.Accounts.Names;
+using MailCluster.Admin.Accounts.References;
+using MailCluster.Admin.Accounts.Renames;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.References;
-using MailCluster.Admin.Renames;
-using MailCluster.Admin.Shares;
+using MailCluster.Admin.Sharing.Shares;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
 using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Admin.SharedMailboxes;
+namespace MailCluster.Admin.Sharing.SharedMailboxes;
 
 /// <summary>Manages accounts without a password, which their members open with their own.</summary>
 internal sealed class SharedMailboxOperations(

@@ -1,11 +1,12 @@
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Containment;
 using MailCluster.Admin.Operations;
+using MailCluster.Admin.Terms.Containment;
 using MailCluster.Shared.Sharing;
 using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Shares;
+namespace MailCluster.Admin.Sharing.Shares;
 
 /// <summary>Writes and audits the grants of shares and of memberships. The caller has checked the permission.</summary>
 internal sealed class GrantChanges(IShareStore shares, SharedMailboxStore store, SetUpStore setUp)

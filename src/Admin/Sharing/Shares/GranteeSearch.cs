@@ -1,10 +1,10 @@
-using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Sharing;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Calendars;
 
-namespace MailCluster.Admin.Shares;
+namespace MailCluster.Admin.Sharing.Shares;
 
 /// <param name="Name">A user's full name, or null.</param>
 internal sealed record GranteeChoice(string Identifier, string? Name = null);

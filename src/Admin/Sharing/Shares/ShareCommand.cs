@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Shares;
+namespace MailCluster.Admin.Sharing.Shares;
 
 /// <summary>The "share" commands.</summary>
 internal static class ShareCommand

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Shares;
+namespace MailCluster.Admin.Sharing.Shares;
 
 /// <summary>The routes of <see cref="ShareOperations"/>.</summary>
 internal static class ShareEndpoints

@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Shares;
+namespace MailCluster.Admin.Sharing.Shares;
 
 internal sealed record ShareView(
     [property: Description(ShareText.KindForms)] string Kind,

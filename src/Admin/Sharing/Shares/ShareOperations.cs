@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Collections;
-using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Collections;
+using MailCluster.Admin.Calendars.Collections;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
@@ -13,7 +12,7 @@ using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sharing;
 
-namespace MailCluster.Admin.Shares;
+namespace MailCluster.Admin.Sharing.Shares;
 
 /// <summary>Shares a user's folders, calendars and address books within the tenant.</summary>
 internal sealed class ShareOperations(

@@ -1,6 +1,6 @@
 using MailCluster.Shared.Sharing;
 
-namespace MailCluster.Admin.Shares;
+namespace MailCluster.Admin.Sharing.Shares;
 
 /// <summary>The words for kinds and levels of shares in the API, the commands and the console.</summary>
 internal static class ShareText

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Containment;
+namespace MailCluster.Admin.Terms.Containment;
 
 /// <summary>The command "user contain".</summary>
 internal static class ContainmentCommand

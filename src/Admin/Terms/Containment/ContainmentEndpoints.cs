@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Containment;
+namespace MailCluster.Admin.Terms.Containment;
 
 /// <summary>The routes of <see cref="ContainmentOperations"/>.</summary>
 internal static class ContainmentEndpoints

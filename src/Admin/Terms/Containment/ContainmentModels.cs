@@ -1,12 +1,12 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sieve;
 using MailCluster.Frontend.Admin;
-using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Containment;
+namespace MailCluster.Admin.Terms.Containment;
 
 /// <summary>The state of an account, and what a thief may have left behind.</summary>
 internal sealed record ContainmentView(

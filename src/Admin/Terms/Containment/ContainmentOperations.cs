@@ -1,17 +1,17 @@
 using System.Security.Cryptography;
 using MailCluster.Actors.Sharing;
-using MailCluster.Admin.AutoReplies;
-using MailCluster.Admin.Forwarding;
+using MailCluster.Admin.Accounts.AutoReplies;
+using MailCluster.Admin.Accounts.Forwarding;
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Queue;
-using MailCluster.Admin.Sieve;
+using MailCluster.Admin.Outbound.Queue;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Sharing;
-using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Containment;
+namespace MailCluster.Admin.Terms.Containment;
 
 /// <summary>Locks a thief out of an account. Unlike a suspended user, a contained one still receives mail.</summary>
 internal sealed class ContainmentOperations(

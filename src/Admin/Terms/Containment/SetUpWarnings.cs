@@ -1,7 +1,7 @@
 using MailCluster.Admin.Operations;
-using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Containment;
+namespace MailCluster.Admin.Terms.Containment;
 
 /// <summary>Names what stays behind in a mailbox when somebody's access to it changes.</summary>
 internal static class SetUpWarnings

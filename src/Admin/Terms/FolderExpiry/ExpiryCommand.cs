@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Expiry;
+namespace MailCluster.Admin.Terms.FolderExpiry;
 
 /// <summary>The command "tenant expiry".</summary>
 internal static class ExpiryCommand

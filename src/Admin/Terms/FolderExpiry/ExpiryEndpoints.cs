@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Expiry;
+namespace MailCluster.Admin.Terms.FolderExpiry;
 
 /// <summary>The routes of <see cref="ExpiryOperations"/>.</summary>
 internal static class ExpiryEndpoints

@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Admin.Expiry;
+namespace MailCluster.Admin.Terms.FolderExpiry;
 
 internal sealed record ExpiryView(
     [property: Description("The days that a message stays in Trash, or null if it stays forever")] int? TrashDays,

@@ -1,8 +1,8 @@
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Admin.Operations;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Expiry;
+namespace MailCluster.Admin.Terms.FolderExpiry;
 
 /// <summary>Manages how long a tenant's messages stay in Trash and Junk.</summary>
 internal sealed class ExpiryOperations(CallerDirectory lookup, FolderExpiryStore store)

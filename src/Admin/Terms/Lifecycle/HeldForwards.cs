@@ -6,7 +6,7 @@ using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Admin.Lifecycle;
+namespace MailCluster.Admin.Terms.Lifecycle;
 
 /// <summary>
 /// Delivers the forwards to hosted addresses that a lock has held back, on a host that sends no remote mail. On other

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Lifecycle;
+namespace MailCluster.Admin.Terms.Lifecycle;
 
 /// <summary>The commands "lock" and "unlock" of tenants and users, and "tenant terminate".</summary>
 internal static class LifecycleCommands

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Lifecycle;
+namespace MailCluster.Admin.Terms.Lifecycle;
 
 /// <summary>The routes of <see cref="LockOperations"/> and <see cref="TerminationOperations"/>.</summary>
 internal static class LifecycleEndpoints

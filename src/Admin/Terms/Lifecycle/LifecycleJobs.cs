@@ -1,9 +1,9 @@
 using MailCluster.Actors.Jobs;
 using MailCluster.Admin.Operations;
 using MailCluster.Intake;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Lifecycle;
+namespace MailCluster.Admin.Terms.Lifecycle;
 
 /// <summary>The background work for locks and terminations.</summary>
 internal sealed class LifecycleJobs(

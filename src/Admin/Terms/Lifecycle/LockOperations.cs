@@ -1,8 +1,8 @@
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Lifecycle;
+namespace MailCluster.Admin.Terms.Lifecycle;
 
 /// <summary>Sets and lifts a <see cref="HostLock"/>. The locks of a tenant and of its users are independent.</summary>
 internal sealed class LockOperations(

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Queue;
+using MailCluster.Admin.Outbound.Queue;
 using MailCluster.Shared;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Lifecycle;
+namespace MailCluster.Admin.Terms.Lifecycle;
 
 /// <summary>Ends the wait of a tenant's <see cref="LockedMail"/>.</summary>
 internal sealed class LockedQueue(LockedQueueStore store, QueueWrites writes, HeldForwards forwards)

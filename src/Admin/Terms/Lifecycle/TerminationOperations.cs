@@ -1,10 +1,10 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Usage;
+using MailCluster.Admin.Terms.Usage;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Lifecycle;
+namespace MailCluster.Admin.Terms.Lifecycle;
 
 /// <summary>Terminates a tenant with all that it has, and undoes that.</summary>
 internal sealed class TerminationOperations(

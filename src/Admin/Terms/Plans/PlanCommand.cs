@@ -1,12 +1,12 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sending;
-using MailCluster.Admin.Switches;
+using MailCluster.Admin.Outbound.SendingLimits;
+using MailCluster.Admin.Terms.Switches;
 using MailCluster.Shared.Mailboxes;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Plans;
+namespace MailCluster.Admin.Terms.Plans;
 
 /// <summary>The "plan" commands, and "user plan".</summary>
 internal static class PlanCommand

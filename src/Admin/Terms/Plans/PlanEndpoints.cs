@@ -1,8 +1,8 @@
+using MailCluster.Admin.Accounts.Provisioning;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Provisioning;
 
-namespace MailCluster.Admin.Plans;
+namespace MailCluster.Admin.Terms.Plans;
 
 /// <summary>The routes of <see cref="PlanOperations"/>.</summary>
 internal static class PlanEndpoints

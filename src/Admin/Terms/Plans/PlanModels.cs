@@ -2,10 +2,10 @@ using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sending;
+using MailCluster.Admin.Outbound.SendingLimits;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Plans;
+namespace MailCluster.Admin.Terms.Plans;
 
 /// <summary>The value "inherit" removes a limit from the plan.</summary>
 internal sealed record PlanDefinition(

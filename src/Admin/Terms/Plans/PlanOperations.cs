@@ -1,13 +1,13 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.Provisioning;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Pools;
-using MailCluster.Admin.Provisioning;
-using MailCluster.Admin.Switches;
+using MailCluster.Admin.Outbound.Pools;
+using MailCluster.Admin.Terms.Switches;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Plans;
+namespace MailCluster.Admin.Terms.Plans;
 
 /// <summary>Manages plans, the named sets of the host's values that tenants and users refer to.</summary>
 internal sealed class PlanOperations(

@@ -2,13 +2,13 @@ using System.Globalization;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sending;
-using MailCluster.Admin.Switches;
+using MailCluster.Admin.Outbound.SendingLimits;
+using MailCluster.Admin.Terms.Switches;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Plans;
+namespace MailCluster.Admin.Terms.Plans;
 
 /// <summary>Parses and writes the values of a plan.</summary>
 internal static class PlanText

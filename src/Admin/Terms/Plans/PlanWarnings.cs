@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Plans;
+namespace MailCluster.Admin.Terms.Plans;
 
 /// <summary>Tells the caller what exceeds the limits after a change. A repeated request gets the same list.</summary>
 internal sealed class PlanWarnings(ExcessSearch search, PlanOverrides overrides)

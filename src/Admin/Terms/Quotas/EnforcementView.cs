@@ -1,9 +1,9 @@
 using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Text;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Quotas;
+namespace MailCluster.Admin.Terms.Quotas;
 
 internal sealed record ShortenedRetention(
     [property: Description("A domain or a mailbox")] string Name,

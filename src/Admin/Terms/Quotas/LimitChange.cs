@@ -3,9 +3,9 @@ using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Quotas;
+namespace MailCluster.Admin.Terms.Quotas;
 
 /// <summary>Works out what one party's request does to the limits of a tenant, a domain or a mailbox.</summary>
 /// <param name="isWhole">

@@ -5,7 +5,7 @@ using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Admin.Quotas;
+namespace MailCluster.Admin.Terms.Quotas;
 
 internal static class QuotaCommand
 {

@@ -2,7 +2,7 @@ using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
-namespace MailCluster.Admin.Quotas;
+namespace MailCluster.Admin.Terms.Quotas;
 
 /// <summary>The routes of <see cref="QuotaOperations"/>.</summary>
 internal static class QuotaEndpoints

@@ -5,9 +5,10 @@ using MailCluster.Frontend.Admin;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Quotas;
+namespace MailCluster.Admin.Terms.Quotas;
 
 /// <summary>The level at which a limit is set. The names are part of the API's operation ids.</summary>
 internal enum QuotaLevel

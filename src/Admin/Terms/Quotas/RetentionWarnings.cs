@@ -1,10 +1,10 @@
 using MailCluster.Admin.Operations;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 using static System.FormattableString;
 
-namespace MailCluster.Admin.Quotas;
+namespace MailCluster.Admin.Terms.Quotas;
 
 /// <summary>Tells the host where its default retention time does not apply.</summary>
 internal static class RetentionWarnings

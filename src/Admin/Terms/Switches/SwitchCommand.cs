@@ -1,7 +1,7 @@
 using System.CommandLine;
 using MailCluster.Admin.Commands;
 
-namespace MailCluster.Admin.Switches;
+namespace MailCluster.Admin.Terms.Switches;
 
 /// <summary>The commands "user switches" and "tenant switches".</summary>
 internal static class SwitchCommand

@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Switches;
+namespace MailCluster.Admin.Terms.Switches;
 
 /// <summary>The routes of <see cref="SwitchOperations"/>.</summary>
 internal static class SwitchEndpoints

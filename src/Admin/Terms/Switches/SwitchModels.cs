@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Admin.Switches;
+namespace MailCluster.Admin.Terms.Switches;
 
 /// <summary>A switch with its name in requests and commands, and its title in the console.</summary>
 internal sealed record NamedSwitch(UserSwitches Bit, string Name, string Title)

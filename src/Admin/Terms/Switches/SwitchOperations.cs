@@ -2,9 +2,9 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Switches;
+namespace MailCluster.Admin.Terms.Switches;
 
 /// <summary>Turns the <see cref="UserSwitches"/> on or off, for a user or as a tenant's default.</summary>
 internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store)

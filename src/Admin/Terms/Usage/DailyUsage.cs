@@ -1,10 +1,10 @@
 using System.Globalization;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Jobs;
-using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Usage;
+namespace MailCluster.Admin.Terms.Usage;
 
 /// <summary>Samples the usage of all tenants every hour, and deletes old days.</summary>
 internal sealed class DailyUsage(DailyUsageStore store, SentRecorder sent, TimeProvider time)

@@ -1,20 +1,21 @@
 using System.Globalization;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Jobs;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Translations;
-using MailCluster.Actors.Webhooks;
+using MailCluster.Admin.Access.Recovery;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Recovery;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Translations;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Usage;
+namespace MailCluster.Admin.Terms.Usage;
 
 /// <summary>
 /// Warns the webhooks and the administrators of a tenant whose storage is nearly full. It is a job, so that it costs a

@@ -5,7 +5,7 @@ using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Admin.Usage;
+namespace MailCluster.Admin.Terms.Usage;
 
 internal static class UsageCommand
 {

@@ -1,13 +1,13 @@
 using System.ComponentModel;
 using System.Globalization;
-using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Plans;
+using MailCluster.Admin.Terms.Plans;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Usage;
+namespace MailCluster.Admin.Terms.Usage;
 
 internal readonly record struct UsageDayRequest(
     [property: Description("Lists only the tenant that has this name now")] string? Tenant,

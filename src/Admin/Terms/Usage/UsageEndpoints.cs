@@ -1,7 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 
-namespace MailCluster.Admin.Usage;
+namespace MailCluster.Admin.Terms.Usage;
 
 /// <summary>The routes of <see cref="UsageOperations"/>.</summary>
 internal static class UsageEndpoints

@@ -3,9 +3,9 @@ using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Admin.Usage;
+namespace MailCluster.Admin.Terms.Usage;
 
 internal sealed class UsageOperations(
     CallerDirectory lookup, ITenantStore tenants, DailyUsageStore days, MailTrace trace, TimeProvider time)

@@ -1,6 +1,6 @@
 using System.ComponentModel;
 
-namespace MailCluster.Admin.Usage;
+namespace MailCluster.Admin.Terms.Usage;
 
 /// <summary>Selects the rows of a usage list. Without a tenant or a domain there is one row per tenant.</summary>
 internal readonly record struct UsageRequest(

@@ -1,10 +1,10 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Certificates;
+using MailCluster.Admin.Domains.Certificates;
 using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Certificates;
-using MailCluster.Storage.Inspection;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Offline;
+using MailCluster.Storage.Stores.Domains.Certificates;
 
 namespace MailCluster.Frontend.Commands.Doctor;
 

@@ -3,6 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Remote.Certificates;
 
 namespace MailCluster.Frontend.Commands.Doctor;

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Learning;
-using MailCluster.Storage.Inspection;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Admin.Filters.Learning;
+using MailCluster.Storage.Offline;
+using MailCluster.Storage.Stores.Filters.Learning;
 
 namespace MailCluster.Frontend.Commands.Doctor;
 

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage;
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Offline;
 using MailCluster.Storage.Postgres;
 
 namespace MailCluster.Frontend.Commands.Doctor;

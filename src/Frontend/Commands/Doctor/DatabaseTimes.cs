@@ -1,5 +1,5 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Offline;
 using MailCluster.Storage.Postgres;
 using static System.FormattableString;
 

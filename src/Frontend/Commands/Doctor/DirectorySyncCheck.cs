@@ -1,9 +1,9 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.Ldap;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Directories;
 using MailCluster.Shared;
-using MailCluster.Storage.Inspection;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Offline;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
 namespace MailCluster.Frontend.Commands.Doctor;
 

@@ -1,15 +1,18 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Domains.ClientDiscovery;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Routing;
 using MailCluster.Remote.Signing;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Inspection;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Offline;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Stores.Outbound;
 
 namespace MailCluster.Frontend.Commands.Doctor;
 

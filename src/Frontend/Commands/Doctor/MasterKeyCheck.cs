@@ -1,7 +1,8 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Commands;
 using MailCluster.Storage;
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Offline;
+using MailCluster.Storage.SealedPasswords;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
 

@@ -1,8 +1,8 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Options;
 using MailCluster.Objects;
-using MailCluster.Storage.Bodies;
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.ObjectStorage;
+using MailCluster.Storage.Offline;
 
 namespace MailCluster.Frontend.Commands.Doctor;
 

@@ -3,11 +3,11 @@ using System.Net;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Pools;
+using MailCluster.Admin.Outbound.Pools;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Dns;
-using MailCluster.Storage.Inspection;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Offline;
+using MailCluster.Storage.Stores.Outbound;
 
 namespace MailCluster.Frontend.Commands.Doctor;
 

@@ -1,10 +1,10 @@
 using System.Net;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Routing;
-using MailCluster.Storage.Inspection;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Offline;
+using MailCluster.Storage.Stores.Diagnosis;
 
 namespace MailCluster.Frontend.Commands.Doctor;
 

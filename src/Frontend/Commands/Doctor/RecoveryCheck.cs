@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Commands;
-using MailCluster.Storage.Inspection;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Offline;
+using MailCluster.Storage.Stores.Access;
 
 namespace MailCluster.Frontend.Commands.Doctor;
 

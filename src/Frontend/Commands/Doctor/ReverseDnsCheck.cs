@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using MailCluster.Admin.Commands;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Routing;
 

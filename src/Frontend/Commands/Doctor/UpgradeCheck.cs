@@ -1,5 +1,5 @@
-using MailCluster.Admin.Upgrades;
-using MailCluster.Storage.Inspection;
+using MailCluster.Admin.Maintenance.Upgrades;
+using MailCluster.Storage.Offline;
 using MailCluster.Storage.Upgrades;
 
 namespace MailCluster.Frontend.Commands.Doctor;

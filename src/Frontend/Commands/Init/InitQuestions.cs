@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Net;
+using MailCluster.Admin.Accounts.Tenants;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
-using MailCluster.Admin.Expiry;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Tenants;
-using MailCluster.Admin.Users;
+using MailCluster.Admin.Terms.FolderExpiry;
 using MailCluster.Frontend.Commands.Init.Helm;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared.Accounts;

@@ -3,6 +3,7 @@ using System.Net;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Remote.Signing;
 
 namespace MailCluster.Frontend.Commands.Init;

@@ -1,6 +1,6 @@
 using MailCluster.Admin.Commands;
 using MailCluster.Storage;
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Offline;
 using MailCluster.Storage.Secrets;
 
 namespace MailCluster.Frontend.Commands.MasterKeys;

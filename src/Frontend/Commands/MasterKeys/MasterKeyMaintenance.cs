@@ -3,9 +3,11 @@ using MailCluster.Admin.Commands;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage;
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.ObjectStorage;
+using MailCluster.Storage.Offline;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
 namespace MailCluster.Frontend.Commands.MasterKeys;
 
@@ -155,7 +157,7 @@ internal sealed class MasterKeyMaintenance(MailClusterOptions options, Terminal 
                 + "node first. Nothing was changed.");
         }
 
-        if (key is null && !losesMail && await Storage.Bodies.BodyRows.HasSealedAsync(session) == 1)
+        if (key is null && !losesMail && await BodyRows.HasSealedAsync(session) == 1)
         {
             throw new StoreOpenException(
                 "This store has used Store.Objects or Store.SealBodies. Every message that was sealed is lost for good "

@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors;
-using MailCluster.Actors.Timing;
+using MailCluster.Actors.Diagnosis.Timing;
 
-namespace MailCluster.Frontend.Edge.Insight;
+namespace MailCluster.Frontend.Edge.Diagnosis;
 
 /// <summary>The metrics of commands. All tag values come from fixed sets.</summary>
 internal sealed class CommandMetrics

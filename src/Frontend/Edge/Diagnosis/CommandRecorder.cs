@@ -1,11 +1,11 @@
 using System.Diagnostics;
 using MailCluster.Actors;
+using MailCluster.Actors.Diagnosis;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Runtime;
-using MailCluster.Actors.Timing;
-using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Options;
 
-namespace MailCluster.Frontend.Edge.Insight;
+namespace MailCluster.Frontend.Edge.Diagnosis;
 
 /// <summary>
 /// The one place where the commands of all protocols are recorded: in the metrics, the counts of the busiest users, the

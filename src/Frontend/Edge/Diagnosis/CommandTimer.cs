@@ -1,7 +1,7 @@
-using MailCluster.Actors.Timing;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Frontend.Edge.Sessions;
 
-namespace MailCluster.Frontend.Edge.Insight;
+namespace MailCluster.Frontend.Edge.Diagnosis;
 
 /// <summary>
 /// Times the commands of one session, from the first line until the last reply is written. It is a struct that takes

@@ -1,6 +1,6 @@
-using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Diagnosis;
 
-namespace MailCluster.Frontend.Edge.Insight;
+namespace MailCluster.Frontend.Edge.Diagnosis;
 
 /// <summary>The services with which sessions report what they do.</summary>
 internal sealed record InsightDependencies(CommandRecorder Commands, ProtocolLogs Logs, SessionIds Sessions);

@@ -1,7 +1,7 @@
 using System.Globalization;
 using MailCluster.Frontend.Options;
 
-namespace MailCluster.Frontend.Edge.Insight;
+namespace MailCluster.Frontend.Edge.Diagnosis;
 
 /// <summary>Formats the id by which logs, spans and the command "user sessions" name a connection.</summary>
 internal sealed class SessionIds(MailClusterOptions options)

@@ -1,10 +1,10 @@
 using System.Net;
 using System.Text;
-using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Diagnosis;
+using MailCluster.Shared.Diagnosis.ProtocolLogging;
 using MailCluster.Shared.Text;
-using MailCluster.Shared.Transcripts;
 
-namespace MailCluster.Frontend.Edge.Insight;
+namespace MailCluster.Frontend.Edge.Diagnosis;
 
 /// <summary>
 /// Writes the lines of one session to the protocol logs that concern it. It exists only while a log may do so. Before

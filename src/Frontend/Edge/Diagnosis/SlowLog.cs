@@ -1,7 +1,7 @@
-using MailCluster.Actors.Timing;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Cluster;
 
-namespace MailCluster.Frontend.Edge.Insight;
+namespace MailCluster.Frontend.Edge.Diagnosis;
 
 /// <summary>
 /// Logs slow commands at a bounded rate. When the database stalls, every command is slow. Each user has only a share of

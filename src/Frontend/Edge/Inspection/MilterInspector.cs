@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
-using MailCluster.Actors.Timing;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Frontend.Options;
 using MailCluster.Intake.Inspection;
 using MailCluster.Remote.Milter;

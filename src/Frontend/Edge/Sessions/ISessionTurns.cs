@@ -1,5 +1,5 @@
 using System.Net;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Intake;
 using MailCluster.Messages;
 using MailCluster.Shared;

@@ -1,9 +1,9 @@
 using System.Buffers;
 using MailCluster.Actors;
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.Access;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Intake;
 using MailCluster.Messages;
 using MailCluster.Shared;

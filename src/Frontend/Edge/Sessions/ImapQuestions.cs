@@ -1,11 +1,11 @@
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.Access;
 using MailCluster.Actors.Storage;
 using MailCluster.Messages;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sharing;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 

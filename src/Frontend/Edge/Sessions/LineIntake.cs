@@ -1,5 +1,5 @@
 using System.Buffers;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Shared.Wire;
 
 namespace MailCluster.Frontend.Edge.Sessions;

@@ -1,17 +1,17 @@
 using System.Net;
 using MailCluster.Actors;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Diagnosis;
+using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Timing;
-using MailCluster.Actors.Tracing;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Intake.JunkControl;
 using MailCluster.Intake.SingleSignOn;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sharing;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 

@@ -3,7 +3,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.ManageSieve;
@@ -11,7 +11,7 @@ using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Wire;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters.Sieve;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 

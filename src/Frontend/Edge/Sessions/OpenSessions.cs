@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
-using MailCluster.Admin.Nodes;
-using MailCluster.Admin.Sessions;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Admin.Access.Sessions;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Options;

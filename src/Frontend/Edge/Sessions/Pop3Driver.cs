@@ -4,7 +4,7 @@ using MailCluster.Actors;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Messages;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Tracing;
 using MailCluster.Intake.Inspection;
 using MailCluster.Shared;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Tracing;
 

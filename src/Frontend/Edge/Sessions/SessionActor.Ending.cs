@@ -1,5 +1,5 @@
 using System.IO.Pipelines;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Shared;
 
 namespace MailCluster.Frontend.Edge.Sessions;

@@ -1,8 +1,8 @@
 using System.IO.Pipelines;
 using System.Net.Security;
 using Akka.Actor;
-using MailCluster.Actors.Timing;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Actors.Diagnosis.Timing;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Options;
 using MailCluster.Intake;

@@ -1,6 +1,6 @@
 using System.Buffers;
 using MailCluster.Frontend.Edge.Accept;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Intake.Inspection;
 using MailCluster.Shared;
 using MailCluster.Shared.Smtp;

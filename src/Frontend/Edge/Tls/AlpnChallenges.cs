@@ -6,7 +6,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Domains.Certificates;
 using Microsoft.AspNetCore.Connections;
 
 namespace MailCluster.Frontend.Edge.Tls;

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Domains.Certificates;
 
 namespace MailCluster.Frontend.Edge.Tls;
 

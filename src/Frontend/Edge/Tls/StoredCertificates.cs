@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Certificates;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Domains.Certificates;
 
 namespace MailCluster.Frontend.Edge.Tls;
 

@@ -1,6 +1,6 @@
 using System.Net;
-using MailCluster.Actors.Timing;
-using MailCluster.Frontend.Edge.Insight;
+using MailCluster.Actors.Diagnosis.Timing;
+using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Intake.Http;
 
 namespace MailCluster.Frontend.Edge.Web;

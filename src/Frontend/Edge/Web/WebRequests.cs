@@ -1,6 +1,7 @@
 using MailCluster.Admin.Http;
 using MailCluster.Frontend.Observability;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Intake.Http;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.HttpOverrides;

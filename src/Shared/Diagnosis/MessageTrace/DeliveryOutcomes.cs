@@ -1,4 +1,6 @@
-namespace MailCluster.Shared.Tracing;
+using MailCluster.Shared.Tracing;
+
+namespace MailCluster.Shared.Diagnosis.MessageTrace;
 
 /// <summary>The names are values of the API, in lower case.</summary>
 internal enum DeliveryOutcome

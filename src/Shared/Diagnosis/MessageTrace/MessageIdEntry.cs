@@ -1,6 +1,7 @@
 using MailCluster.Shared.Sending;
+using MailCluster.Shared.Tracing;
 
-namespace MailCluster.Shared.Tracing;
+namespace MailCluster.Shared.Diagnosis.MessageTrace;
 
 /// <summary>
 /// The index entry of an accepted message. Its size field holds the id of the submitting user plus one, because

@@ -1,7 +1,8 @@
 using System.Text;
 using MailCluster.Shared.Mime;
+using MailCluster.Shared.Tracing;
 
-namespace MailCluster.Shared.Tracing;
+namespace MailCluster.Shared.Diagnosis.MessageTrace;
 
 /// <summary>Normalizes a Message-ID to the form that the message trace stores, without the angle brackets.</summary>
 internal static class MessageIdText

@@ -1,4 +1,6 @@
-namespace MailCluster.Shared.Tracing;
+using MailCluster.Shared.Tracing;
+
+namespace MailCluster.Shared.Diagnosis.MessageTrace;
 
 /// <summary>
 /// Stores a subject in the trace, for the tenant that has asked for it. It is an index entry, which earlier versions

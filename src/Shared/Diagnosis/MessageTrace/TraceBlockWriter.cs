@@ -1,4 +1,5 @@
 using System.Text;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 
 namespace MailCluster.Shared.Tracing;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Text;
 
 namespace MailCluster.Shared.Tracing;

@@ -1,4 +1,6 @@
-namespace MailCluster.Shared.Tracing;
+using MailCluster.Shared.Tracing;
+
+namespace MailCluster.Shared.Diagnosis.MessageTrace;
 
 /// <summary>
 /// Records a forwarded copy in one event. Its recipient is the address that the sender wrote to, and its reason begins

@@ -1,4 +1,4 @@
-namespace MailCluster.Shared.Tracing;
+namespace MailCluster.Shared.Diagnosis.MessageTrace;
 
 /// <summary>
 /// Marks the events of a copy that follows the MX of a hosted domain. The tenant that has the domain here does not get

@@ -1,7 +1,7 @@
 using System.Text;
 using MailCluster.Shared.Imap;
 
-namespace MailCluster.Shared.Transcripts;
+namespace MailCluster.Shared.Diagnosis.ProtocolLogging;
 
 /// <summary>Shows IMAP commands and responses, except credentials, literals, search terms and annotations.</summary>
 internal sealed class ImapRedactor : LineRedactor

@@ -1,7 +1,7 @@
 using System.Text;
 using MailCluster.Shared.Sasl;
 
-namespace MailCluster.Shared.Transcripts;
+namespace MailCluster.Shared.Diagnosis.ProtocolLogging;
 
 /// <summary>
 /// Decides what the protocol log shows of one session's lines. It shows only what it knows to be harmless, because a

@@ -1,7 +1,7 @@
 using System.Buffers;
 using MailCluster.Shared.Pop3;
 
-namespace MailCluster.Shared.Transcripts;
+namespace MailCluster.Shared.Diagnosis.ProtocolLogging;
 
 /// <summary>
 /// Shows the verbs of POP3, message numbers and the replies. The name after USER is hidden, because people type their

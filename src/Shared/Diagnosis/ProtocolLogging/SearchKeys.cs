@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Collections.Frozen;
 using System.Text;
 
-namespace MailCluster.Shared.Transcripts;
+namespace MailCluster.Shared.Diagnosis.ProtocolLogging;
 
 /// <summary>
 /// Shows an IMAP search up to its first term, because a term is text from messages. Nothing is shown after it, since

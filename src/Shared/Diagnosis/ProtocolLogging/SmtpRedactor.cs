@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Text;
 using MailCluster.Shared.Smtp;
 
-namespace MailCluster.Shared.Transcripts;
+namespace MailCluster.Shared.Diagnosis.ProtocolLogging;
 
 /// <summary>Shows the verbs of SMTP, the client's name, the envelope and the replies.</summary>
 internal sealed class SmtpRedactor : LineRedactor

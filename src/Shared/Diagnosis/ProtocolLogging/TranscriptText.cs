@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 
-namespace MailCluster.Shared.Transcripts;
+namespace MailCluster.Shared.Diagnosis.ProtocolLogging;
 
 /// <summary>Turns bytes from the network into text that is safe on a terminal and has a bounded length.</summary>
 internal static class TranscriptText

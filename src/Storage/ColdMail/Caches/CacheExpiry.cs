@@ -1,9 +1,9 @@
 using System.Globalization;
-using MailCluster.Actors.Expiry;
+using MailCluster.Actors.ColdMail;
 using MailCluster.Actors.Jobs;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Storage.Expiry;
+namespace MailCluster.Storage.ColdMail.Caches;
 
 /// <summary>
 /// Deletes the parsed headers and the full-text index of old mail in folders that have not used them for long. Readers

@@ -1,7 +1,7 @@
 using System.Diagnostics.Metrics;
-using MailCluster.Actors.Expiry;
+using MailCluster.Actors.ColdMail;
 
-namespace MailCluster.Storage.Expiry;
+namespace MailCluster.Storage.ColdMail.Caches;
 
 internal sealed class ExpiryMetrics
 {

@@ -1,7 +1,7 @@
-using MailCluster.Actors.Expiry;
+using MailCluster.Actors.ColdMail;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Storage.Expiry;
+namespace MailCluster.Storage.ColdMail.Caches;
 
 /// <summary>
 /// Expires the entries of the next messages of one folder. The walk goes in the order of the UIDs and stops at the

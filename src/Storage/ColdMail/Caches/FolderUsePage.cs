@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Expiry;
+using MailCluster.Actors.ColdMail;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Storage.Expiry;
+namespace MailCluster.Storage.ColdMail.Caches;
 
 /// <summary>A folder of any mailbox. The expiry visits folders in this order.</summary>
 internal readonly record struct FolderKey(long Mailbox, long Folder);

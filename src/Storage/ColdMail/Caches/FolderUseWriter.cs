@@ -1,7 +1,7 @@
-using MailCluster.Actors.Expiry;
+using MailCluster.Actors.ColdMail;
 using MailCluster.Actors.Jobs;
 
-namespace MailCluster.Storage.Expiry;
+namespace MailCluster.Storage.ColdMail.Caches;
 
 /// <summary>Stores the uses of folders that this node has collected.</summary>
 internal sealed class FolderUseWriter(ISqlEngine engine, FolderUses uses, ExpiryAge age)

@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.Expiry;
+namespace MailCluster.Storage.ColdMail.Caches;
 
 /// <summary>Deletes parsed headers, structures and outlines. All mailboxes that have a body share them.</summary>
 internal sealed class HeaderEviction : ICacheEviction

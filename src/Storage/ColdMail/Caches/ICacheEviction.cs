@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.Expiry;
+namespace MailCluster.Storage.ColdMail.Caches;
 
 /// <summary>Deletes entries of one cache, inside the caller's transaction.</summary>
 internal interface ICacheEviction

@@ -1,6 +1,6 @@
 using MailCluster.Storage.Postgres.FullText;
 
-namespace MailCluster.Storage.Expiry;
+namespace MailCluster.Storage.ColdMail.Caches;
 
 /// <summary>Deletes entries of a cluster's full-text index, as if their messages had been deleted.</summary>
 internal sealed class PostgresTextEviction(TimeProvider time) : ICacheEviction

@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.Expiry;
+namespace MailCluster.Storage.ColdMail.Caches;
 
 /// <summary>Deletes entries of a single node's full-text index. A trigger deletes their terms.</summary>
 internal sealed class SqliteTextEviction : ICacheEviction

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Cluster;
+using MailCluster.Storage.Stores.Access;
 using Npgsql;
 
 namespace MailCluster.Storage.Postgres.Cluster;

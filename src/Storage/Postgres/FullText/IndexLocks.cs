@@ -1,3 +1,5 @@
+using MailCluster.Storage.Stores.Accounts;
+
 namespace MailCluster.Storage.Postgres.FullText;
 
 /// <summary>Advisory locks for writes to the index (PostgreSQL §13.3.5). Unlike row locks, they write no WAL.</summary>

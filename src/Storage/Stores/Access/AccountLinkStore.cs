@@ -1,6 +1,7 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 /// <summary>The numbers are stored.</summary>
 internal enum AccountLinkKind

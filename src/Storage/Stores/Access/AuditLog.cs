@@ -4,7 +4,7 @@ using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 /// <param name="Tenant">The tenant's current name or, if it was removed, its name at the time.</param>
 internal sealed record AuditRow(

@@ -3,7 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Storage.Secrets;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 /// <summary>
 /// An audit entry that waits for its change. Until the scope is disposed, the first transaction that the same async

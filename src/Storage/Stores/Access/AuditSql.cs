@@ -1,10 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Webhooks;
-using MailCluster.Storage.Stores.Webhooks;
+using MailCluster.Storage.Stores.Outbound.Webhooks;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 /// <summary>Writes an audit entry. Both engines and their store writers use the same statement.</summary>
 internal static class AuditSql

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 /// <param name="LastLink">When the last link to reset the password was sent, if the audit log has one.</param>
 internal sealed record ImportedRecovery(string User, string Address, DateTimeOffset? LastLink);

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 /// <summary>Stores <see cref="AccountRecord.IsMaster"/>. A move to another tenant clears it.</summary>
 internal sealed class MasterLoginStore(ISqlEngine engine)

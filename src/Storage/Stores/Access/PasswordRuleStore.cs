@@ -1,6 +1,6 @@
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 /// <summary>Stores the host's password rule. It is read only when a password is set, so it needs no cache.</summary>
 internal sealed class PasswordRuleStore(ISqlEngine engine)

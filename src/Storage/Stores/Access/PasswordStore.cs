@@ -3,8 +3,10 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Migration;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPasswordStore
 {

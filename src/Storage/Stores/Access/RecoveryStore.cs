@@ -1,7 +1,8 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 /// <param name="Holder">The permanent id of the user who has the address, or 0 if it is at another server.</param>
 internal sealed record RecoveryAddress(string Address, long Holder)

@@ -5,7 +5,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Secrets;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 /// <summary>
 /// Recognizes the hash that a login has replaced, so that sending it again changes nothing. Its digest is keyed with

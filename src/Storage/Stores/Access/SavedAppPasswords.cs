@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 /// <summary>
 /// Stores app passwords as JSON in their account's row, so that a login needs only one read. They share the account's

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 /// <summary>The numbers are stored.</summary>
 internal enum FactorKind

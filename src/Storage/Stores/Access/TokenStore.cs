@@ -1,8 +1,10 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 /// <param name="Tenant">Null for a token of the host.</param>
 /// <param name="Role">The stored number of the role.</param>

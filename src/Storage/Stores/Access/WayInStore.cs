@@ -1,8 +1,9 @@
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.References;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Accounts.References;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 internal sealed record OpenWay(Invitee Person, WayIn Way, string[] Names);
 

@@ -1,6 +1,6 @@
 using MailCluster.Storage.Secrets;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Access;
 
 /// <param name="Hash">The SHA-256 hash of the session's cookie.</param>
 /// <param name="Login">Identifies the administrator or the user.</param>

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using MailCluster.Storage.Stores.Filters;
+using MailCluster.Storage.Stores.Mailboxes.Jmap;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <summary>
 /// Erases removed accounts and their mailboxes in short transactions, so that other mail is committed in between. The

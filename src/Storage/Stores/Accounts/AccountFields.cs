@@ -3,8 +3,10 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <summary>The fields of an <see cref="AccountRecord"/>, from the account a, its domain d and its tenant t.</summary>
 internal sealed class AccountFields(SqlFields fields)

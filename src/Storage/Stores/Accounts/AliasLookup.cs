@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Scheduling;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 internal sealed class AliasLookup(ISqlEngine engine) : IAliasLookup
 {

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 internal sealed class AliasStore(ISqlEngine engine)
 {

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 internal sealed class AutoReplyStore(ISqlEngine engine) : IAutoReplyStore
 {

@@ -1,8 +1,12 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Stores.Migration;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <param name="Invitation">The administrator's invitation, or null if a password was chosen.</param>
 internal sealed record CustomerRows(

@@ -4,8 +4,11 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sending;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Stores.Migration;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 internal readonly record struct NewAccount(
     string LocalPart, ScramKeys? Keys = null, string? ForeignHash = null, Party SuspendedBy = Party.None,

@@ -4,9 +4,12 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sending;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Stores.Outbound;
 using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 internal readonly record struct AliasTargetRow(
     (long Domain, string LocalPart, string DomainName, long? Group) Alias, string? Target);

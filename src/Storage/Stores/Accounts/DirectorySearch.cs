@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <summary>Selects one page of a search. A null value matches everything.</summary>
 /// <param name="Text">A part of the name or the address, in any letter case.</param>

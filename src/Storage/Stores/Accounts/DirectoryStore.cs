@@ -5,8 +5,11 @@ using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Notices;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Mailboxes;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 internal sealed class DirectoryStore(ISqlEngine engine, RemovedStore removed, TimeProvider time) : IDirectoryStore
 {

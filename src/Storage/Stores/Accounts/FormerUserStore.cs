@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <param name="Id">The permanent id.</param>
 internal sealed record FormerUser(long Id, string Address, string? Subject, string? ExternalId, DateTimeOffset Removed);

@@ -1,7 +1,8 @@
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <summary>
 /// The statements about a person's identity, which is stored in the row of the account (decision 84). An administrator

@@ -2,8 +2,9 @@ using System.Buffers.Binary;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <summary>The user or the administrator whom an invitation is for. Exactly one of them is set.</summary>
 internal sealed record Invitee(AccountRecord? User, AdministratorRow? Administrator = null)

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <summary>Stores the languages of users and tenants. Delivery and logins read them with the account.</summary>
 internal sealed class LanguageStore(ISqlEngine engine)

@@ -1,6 +1,7 @@
 using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Stores.Domains;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <summary>A table whose rows belong to a mailbox.</summary>
 /// <param name="Key">

@@ -4,8 +4,10 @@ using MailCluster.Actors.Sending;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores.Outbound;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <summary>Declares the fields of the profiles. Each must be found through an index, whatever its size.</summary>
 internal sealed class ProfileStore(ISqlReader engine) : IProfileStore

@@ -1,7 +1,10 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Stores.Migration;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <summary>
 /// Removes and restores accounts inside a directory transaction. A removed account gets the negated ids of its domain

@@ -1,4 +1,6 @@
-namespace MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Terms;
+
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <summary>SQL for tenants that works on both engines (<see cref="ISqlSession"/>).</summary>
 internal static class TenantSql

@@ -4,8 +4,10 @@ using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores.Mailboxes;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <param name="awaitIndexWrites">
 /// A statement that waits for running writes to the index of tenant $1. Null if the engine has a single writer.

@@ -4,7 +4,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <summary>
 /// A directory that treats the ASCII and Unicode forms of a name as one domain (RFC 5890 §2.3.2.4), whichever form it

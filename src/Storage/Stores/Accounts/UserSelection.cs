@@ -1,4 +1,6 @@
-namespace MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <summary>The order and the filter of a list of users. Its SQL calls the account x.</summary>
 /// <param name="Sort">A key of <see cref="Sorts"/>.</param>

@@ -3,7 +3,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Secrets;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts;
 
 /// <summary>Stores the names of users, and passwords that may have to be changed at the next login.</summary>
 internal sealed class UserStore(ISqlEngine engine)

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
 
-namespace MailCluster.Storage.Collections;
+namespace MailCluster.Storage.Stores.Calendars;
 
 /// <summary>The statements that write collections, for both engines (<see cref="ISqlSession"/>).</summary>
 internal static class CollectionSql

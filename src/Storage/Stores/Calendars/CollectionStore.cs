@@ -4,7 +4,7 @@ using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Collections;
+namespace MailCluster.Storage.Stores.Calendars;
 
 internal sealed class CollectionStore(ISqlReader engine) : ICollectionStore
 {

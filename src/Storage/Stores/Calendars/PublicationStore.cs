@@ -4,8 +4,9 @@ using System.Text;
 using MailCluster.Actors.Collections;
 using MailCluster.Shared;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Collections;
+namespace MailCluster.Storage.Stores.Calendars;
 
 internal sealed record Publication(long Collection, bool IsBusyOnly, string Secret);
 

@@ -5,8 +5,10 @@ using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores.Sharing;
+namespace MailCluster.Storage.Stores.Calendars;
 
 /// <summary>A user, shared mailbox or group in a tenant's address book.</summary>
 /// <param name="Id">The id of an account, or the negative id of a group.</param>

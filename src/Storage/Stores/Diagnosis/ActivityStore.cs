@@ -3,7 +3,7 @@ using System.Globalization;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Diagnosis;
 
 internal sealed class ActivityStore(ISqlEngine engine) : IActivityStore
 {

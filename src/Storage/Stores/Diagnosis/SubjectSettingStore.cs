@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Diagnosis;
 
 /// <summary>Stores which tenants have the trace record their subjects. All nodes are notified of a change.</summary>
 internal sealed class SubjectSettingStore(ISqlEngine engine)

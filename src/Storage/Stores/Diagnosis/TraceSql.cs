@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Diagnosis;
 
 /// <summary>
 /// SQL for the message trace that works on both engines. SQLite numbers $1, $2, … in the order in which they first

@@ -3,7 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Diagnosis;
 
 /// <param name="spooled">Lists the spool rows of a message.</param>
 internal sealed class TraceStore(

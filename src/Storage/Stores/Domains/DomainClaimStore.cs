@@ -3,8 +3,10 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Domains;
 
 /// <param name="Proof">The random value that the tenant must publish in DNS.</param>
 internal sealed record DomainClaim(

@@ -1,6 +1,6 @@
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Domains;
 
 /// <summary>
 /// Versions up to 0.3.0 folded only ASCII letters, so BÜCHER.example was found under that spelling alone. The folded

@@ -4,8 +4,10 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores.Outbound;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Domains;
 
 /// <summary>A domain's choices. Null means the default.</summary>
 /// <param name="DkimAlgorithms">The algorithms that may sign.</param>

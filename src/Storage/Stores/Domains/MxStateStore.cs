@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Domains;
 
 /// <param name="State">right, missing, different or unknown. Null if the domain has not been checked.</param>
 internal sealed record MxState(DomainId Domain, string Name, string? State = null, DateTimeOffset Checked = default)

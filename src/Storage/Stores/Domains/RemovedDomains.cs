@@ -2,8 +2,11 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Filters;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Domains;
 
 /// <summary>
 /// Keeps the limits and the rows (<see cref="OwnedTables.OfDomain"/>) of a removed domain for as long as its removed

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Sending;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Domains;
 
 /// <summary>Stores the routing of domains and their last known MX. Both are read with the domain.</summary>
 internal sealed class RoutingStore(ISqlEngine engine)

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Filters;
 
 /// <param name="Id">A hash of a network, sender and recipient, or of a client that has retried.</param>
 internal sealed record GreylistEntry(long Id, DateTimeOffset FirstSeen, DateTimeOffset Expires);

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Filters;
 
 /// <summary>Finds the users who are due a digest of their quarantine.</summary>
 internal sealed class QuarantineDigestStore(ISqlEngine engine)

@@ -3,8 +3,9 @@ using System.Globalization;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Filters;
 
 /// <summary>Describes a spool row that is in quarantine.</summary>
 /// <param name="Domain">The hosted domain that the message was addressed to. Its tenant sees the entry.</param>

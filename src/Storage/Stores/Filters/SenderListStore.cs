@@ -4,7 +4,7 @@ using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Filters;
 
 /// <summary>
 /// The allowed and blocked senders of tenants and users. Nodes cache only which owners have a list, so they are

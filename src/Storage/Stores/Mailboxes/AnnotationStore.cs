@@ -3,7 +3,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Mailboxes;
 
 /// <summary>Any node reads and writes the entries, and triggers make them follow their folder.</summary>
 internal sealed class AnnotationStore(ISqlEngine engine) : IAnnotationStore

@@ -2,7 +2,7 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Mailboxes;
 
 /// <summary>Stores the tenants' archive addresses. All nodes are notified of a change.</summary>
 internal sealed class ArchiveStore(ISqlEngine engine)

@@ -3,7 +3,7 @@ using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Mailboxes.Emails;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Mailboxes;
 
 /// <summary>Stores a folder's special use, and the annotation that holds its sort order, on either engine.</summary>
 internal static class FolderDescriptionSql

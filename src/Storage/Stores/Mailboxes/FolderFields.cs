@@ -1,7 +1,7 @@
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Mailboxes;
 
 /// <summary>Declares folders and messages as clients see them.</summary>
 internal static class FolderFields

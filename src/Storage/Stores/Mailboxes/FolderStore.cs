@@ -4,7 +4,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Mailboxes;
 
 /// <summary>
 /// Reads folders on SQLite and PostgreSQL. A folder's counters (<see cref="Head"/>) are read before its messages, so a

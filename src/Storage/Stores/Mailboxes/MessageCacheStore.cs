@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Mailboxes;
 
 /// <summary>
 /// Caches data derived from messages. The statements have a fixed number of parameters, so each is prepared only once.

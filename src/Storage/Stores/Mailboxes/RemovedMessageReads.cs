@@ -4,7 +4,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Mailboxes;
 
 /// <summary>Lists removed messages with everything that a restore needs. They have the negated mailbox id.</summary>
 internal static class RemovedMessageReads

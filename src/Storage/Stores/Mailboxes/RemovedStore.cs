@@ -2,8 +2,11 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Storage.History;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Stores.Migration;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Mailboxes;
 
 /// <summary>Removes, restores and erases users and domains, and lists removed messages (decision 31).</summary>
 /// <param name="erasedBodiesAge">See <see cref="AccountEraser"/>.</param>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Mailboxes;
 
 /// <summary>Reads the spool. Each engine's commit path writes it, and supplies the ids and the row count.</summary>
 internal sealed class SpoolStore(ISqlReader engine, Func<long> nextId, Func<long> count, bool isSqlite) : ISpoolStore

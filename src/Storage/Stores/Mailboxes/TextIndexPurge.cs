@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Jobs;
 using MailCluster.Shared;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Mailboxes;
 
 /// <summary>
 /// Deletes the full-text index of tenants who have turned it off, in small transactions. The

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Mailboxes;
 
 /// <summary>Statements on the table unfinished_copy, for both engines. $1 is the mailbox.</summary>
 internal static class UnfinishedCopySql

@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Mailboxes;
 
 /// <summary>
 /// SQL fragments for a folder's counters as clients see them. While a large COPY into the folder is unfinished, these

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace MailCluster.Storage.Backups;
+namespace MailCluster.Storage.Stores.Maintenance;
 
 /// <param name="IsAbandoned">The row says that it runs, but its node has stopped writing to it.</param>
 internal sealed record RestoreJobRow(long Id, bool IsAbandoned, string Report);

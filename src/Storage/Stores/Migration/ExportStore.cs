@@ -5,7 +5,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Secrets;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Migration;
 
 /// <param name="IsSuspended">The user's own state, whatever that of the tenant is.</param>
 /// <param name="StorageOctets">The mailbox's own quota: null if it is inherited, and -1 for none.</param>

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Stores.Mailboxes;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Migration;
 
 /// <summary>A message with its folder and the names of its keywords.</summary>
 internal sealed record PlacedMessage(

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Migration;
 
 /// <summary>The kind of entry that already uses a name.</summary>
 internal enum TakenBy

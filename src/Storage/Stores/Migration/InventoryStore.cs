@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Stores.Mailboxes;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Migration;
 
 /// <param name="IsChanged">True if the flags were changed after the message was stored.</param>
 internal sealed record InventoryRow(

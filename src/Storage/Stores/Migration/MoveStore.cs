@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Migration;
 
 /// <summary>Stores each user's <see cref="MoveState"/>. Logins and routing read it with the cached account.</summary>
 internal sealed class MoveStore(ISqlEngine engine)

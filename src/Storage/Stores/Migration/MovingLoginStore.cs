@@ -3,8 +3,10 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Migration;
 
 /// <summary>A user's login as it is stored, for the comparison with the old server's list.</summary>
 /// <param name="IsManaged">A directory, a conversion or a containment decides on the password.</param>

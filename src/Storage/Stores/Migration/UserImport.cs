@@ -1,12 +1,14 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Transfers;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Migration.Settings;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Migration;
 
 /// <summary>Imports users and aliases in one directory transaction: all of them, or none.</summary>
 internal static class UserImport

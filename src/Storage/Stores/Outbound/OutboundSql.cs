@@ -1,6 +1,6 @@
 using MailCluster.Actors.Delivery;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Outbound;
 
 /// <summary>
 /// SQL for the outbound queue, on both engines (<see cref="ISqlSession"/>).

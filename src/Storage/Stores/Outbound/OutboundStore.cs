@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Outbound;
 
 /// <summary>Reads the outbound queue on both engines. Its writes are operations of a write batch.</summary>
 internal sealed class OutboundStore(ISqlEngine engine) : IOutboundStore, IUpcomingQueues

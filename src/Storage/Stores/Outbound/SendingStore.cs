@@ -4,7 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Outbound;
 
 /// <summary>The host, tenant, domain, user or destination to which sending settings belong.</summary>
 /// <param name="Key">The id (0 for the host), or the name of a destination.</param>

@@ -3,7 +3,7 @@ using System.Net;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Outbound;
 
 /// <summary>An assignment of a pool.</summary>
 /// <param name="Owner">Such as "the host", "tenant acme" or "domain example.org".</param>

@@ -1,6 +1,6 @@
 using MailCluster.Actors.Storage;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Outbound;
 
 internal sealed class StsPolicyStore(ISqlEngine engine) : IStsPolicyStore
 {

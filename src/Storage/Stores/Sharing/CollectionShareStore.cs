@@ -4,7 +4,7 @@ using MailCluster.Actors.Sharing;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
-using MailCluster.Storage.Collections;
+using MailCluster.Storage.Stores.Calendars;
 
 namespace MailCluster.Storage.Stores.Sharing;
 

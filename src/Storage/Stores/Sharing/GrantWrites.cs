@@ -5,6 +5,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
+using MailCluster.Storage.Stores.Accounts;
 
 namespace MailCluster.Storage.Stores.Sharing;
 

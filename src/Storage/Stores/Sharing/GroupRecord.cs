@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sharing;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
 namespace MailCluster.Storage.Stores.Sharing;
 

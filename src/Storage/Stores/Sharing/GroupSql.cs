@@ -4,6 +4,8 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
 namespace MailCluster.Storage.Stores.Sharing;
 

@@ -2,8 +2,10 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sharing;
-using MailCluster.Storage.References;
-using MailCluster.Storage.Renames;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Accounts.Ldap;
+using MailCluster.Storage.Stores.Accounts.References;
+using MailCluster.Storage.Stores.Accounts.Renames;
 
 namespace MailCluster.Storage.Stores.Sharing;
 

@@ -1,3 +1,5 @@
+using MailCluster.Storage.Stores.Terms;
+
 namespace MailCluster.Storage.Stores.Sharing;
 
 /// <summary>SQL fragments that decide which grants count. Every query of rights is built from them.</summary>

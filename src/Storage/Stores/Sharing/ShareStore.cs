@@ -3,6 +3,8 @@ using MailCluster.Actors.Sharing;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Terms;
 
 namespace MailCluster.Storage.Stores.Sharing;
 

@@ -3,6 +3,7 @@ using MailCluster.Actors.Sharing;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sharing;
+using MailCluster.Storage.Stores.Mailboxes;
 
 namespace MailCluster.Storage.Stores.Sharing;
 

@@ -2,7 +2,8 @@ using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
-using MailCluster.Storage.References;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Accounts.References;
 
 namespace MailCluster.Storage.Stores.Sharing;
 

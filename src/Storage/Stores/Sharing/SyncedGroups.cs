@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
 namespace MailCluster.Storage.Stores.Sharing;
 

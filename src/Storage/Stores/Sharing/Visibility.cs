@@ -2,6 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
+using MailCluster.Storage.Stores.Terms;
 
 namespace MailCluster.Storage.Stores.Sharing;
 

@@ -4,8 +4,9 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sending;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>Contains and releases stolen accounts, and finds their queued mail.</summary>
 internal sealed class ContainmentStore(ISqlEngine engine, TimeProvider time)

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using MailCluster.Actors.Tracing;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <param name="UserPlans">The numbers of users who have a plan of their own.</param>
 internal sealed record UsageDay(

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>A tenant or a mailbox that uses more than its limit.</summary>
 /// <param name="IsCutOff">This row only says that the search has stopped here.</param>

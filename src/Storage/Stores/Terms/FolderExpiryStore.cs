@@ -5,7 +5,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes.Folders;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>
 /// Stores the tenants' expiry for Trash and Junk, and finds the expired messages. A message gets a new number whenever

@@ -1,6 +1,6 @@
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>The numbers of <see cref="HostLock"/>, for queries.</summary>
 internal static class HostLockSql

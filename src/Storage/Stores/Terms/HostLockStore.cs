@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>Stores the host's locks of tenants and users. A null message stands for no lock.</summary>
 internal sealed class HostLockStore(ISqlEngine engine, TimeProvider time)

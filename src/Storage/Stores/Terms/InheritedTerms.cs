@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>
 /// Gives a new user the plan and the blocks that the host had set for the tenant's removed user of the same address.

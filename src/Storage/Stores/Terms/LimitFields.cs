@@ -4,7 +4,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>Declares the limits of the tenant t, the domain d and the account a.</summary>
 internal static class LimitFields

@@ -1,6 +1,6 @@
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>Turns <see cref="MailboxRules"/> into SQL, for queries that select many mailboxes.</summary>
 internal static class MailboxRuleSql

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>A domain or mailbox on which the tenant has set a retention time.</summary>
 /// <param name="Enforced">The time that would apply without any exception.</param>

@@ -1,8 +1,9 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>The limits of one tenant, domain or mailbox, as both parties have set them.</summary>
 internal sealed record TargetLimits(PartyLimit Storage, PartyLimit Warning, KeptRetention Retention);

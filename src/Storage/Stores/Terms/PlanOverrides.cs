@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>Finds the values of tenants, domains and users that apply in place of their plan's.</summary>
 internal sealed class PlanOverrides(ISqlEngine engine)

@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>
 /// Expressions that read the plan of the tenant "t" or of the account "a". No value of a plan is ever copied, so a

@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
+using MailCluster.Storage.Stores.Outbound;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <param name="MailboxOctets">The quota of each mailbox. Null is not set, and a negative one is unlimited.</param>
 internal readonly record struct PlanValues(TenantLimits Tenant, long? MailboxOctets, UserSwitches Off, UserSwitches On);

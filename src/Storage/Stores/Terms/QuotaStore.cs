@@ -3,8 +3,9 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.Notices;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <param name="usage">Caches the sizes of mailboxes. Null if other nodes also write to the database.</param>
 internal sealed class QuotaStore(ISqlEngine engine, UsageCache? usage = null) : IQuotaStore

@@ -3,7 +3,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>Finds the mailboxes and messages that retention applies to. It applies to INBOX only.</summary>
 internal static class RetentionReads

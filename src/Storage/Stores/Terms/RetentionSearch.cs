@@ -1,7 +1,7 @@
 using System.Globalization;
 using MailCluster.Actors.Storage;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>
 /// Visits first the accounts that set a retention, and then the accounts of the domains that set or inherit one. A

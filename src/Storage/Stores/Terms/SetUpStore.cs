@@ -4,8 +4,9 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Sieve;
+using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Storage.Stores.Sharing;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>A script, a grant or an automatic reply in a mailbox.</summary>
 /// <param name="Kind">"filter", "share" or "reply".</param>

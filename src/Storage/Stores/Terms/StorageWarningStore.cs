@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Webhooks;
+using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores.Webhooks;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Outbound.Webhooks;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <param name="IsMarked">The tenant was nearly full at the last check, and its event has been queued.</param>
 internal sealed record TenantLevel(TenantId Id, string Name, long Used, long? Limit, bool IsMarked, bool IsMailed);

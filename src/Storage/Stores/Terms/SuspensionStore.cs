@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>The parties that had suspended a user before a change, and those that have afterwards.</summary>
 internal sealed record SuspensionChange(Party Before, Party After)

@@ -1,6 +1,6 @@
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>
 /// The bits of the switches that are off, for queries. A test compares them with <see cref="PartySwitches"/>.

@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>Stores switches. Logins and deliveries read them with the cached <see cref="AccountRecord"/>.</summary>
 internal sealed class SwitchStore(ISqlEngine engine)

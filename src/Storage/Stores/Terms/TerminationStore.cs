@@ -1,8 +1,12 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Storage.History;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Stores.Mailboxes;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <param name="RestorableUntil">Null once the erasure has begun.</param>
 internal sealed record Termination(DateTimeOffset? RestorableUntil);

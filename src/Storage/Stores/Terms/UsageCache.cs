@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>
 /// Caches the committed sizes of recently queried mailboxes, so that RCPT rarely needs a read. The writer updates the

@@ -1,5 +1,5 @@
+using MailCluster.Admin.Accounts.Renames;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Renames;
 using MailCluster.Web.Hosting;
 
 namespace MailCluster.Web.Pages.Management;

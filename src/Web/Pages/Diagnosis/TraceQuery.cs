@@ -1,8 +1,8 @@
 using System.Globalization;
-using MailCluster.Admin.Trace;
+using MailCluster.Admin.Diagnosis.MessageTrace;
 using MailCluster.Web.Hosting;
 
-namespace MailCluster.Web.Pages.Reports;
+namespace MailCluster.Web.Pages.Diagnosis;
 
 /// <summary>Reads the search form that both pages of the trace have.</summary>
 internal sealed class TraceQuery(Visit visit)

@@ -2,18 +2,18 @@ using System.Collections.Concurrent;
 using System.IO.Compression;
 using System.Security.Cryptography;
 using MailCluster.Actors.Accounts.Foreign;
-using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.Access.PasswordRules;
+using MailCluster.Admin.Accounts.Onboarding;
+using MailCluster.Admin.Migration.UserImports;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.PasswordRules;
-using MailCluster.Admin.Plans;
-using MailCluster.Admin.UserImports;
+using MailCluster.Admin.Terms.Plans;
 using MailCluster.Import;
 using MailCluster.Import.Users;
 using MailCluster.Web.Components;
 using MailCluster.Web.Sessions;
 using Microsoft.AspNetCore.DataProtection;
 
-namespace MailCluster.Web.Pages.Users;
+namespace MailCluster.Web.Pages.Migration;
 
 /// <param name="Domain">Completes names without a domain.</param>
 /// <param name="IsAliases">Reads the file as "mailcluster import aliases" does.</param>

@@ -1,4 +1,4 @@
-using MailCluster.Admin.Shares;
+using MailCluster.Admin.Sharing.Shares;
 using MailCluster.Shared.Sharing;
 using static MailCluster.Web.Hosting.PageText;
 

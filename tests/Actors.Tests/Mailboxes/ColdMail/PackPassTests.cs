@@ -1,8 +1,8 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Packs;
+using MailCluster.Storage.ColdMail;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.Objects;
+namespace MailCluster.Actors.Tests.Mailboxes.ColdMail;
 
 public sealed class PackPassTests
 {

@@ -1,9 +1,10 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.Bodies;
-using MailCluster.Storage.Packs;
+using MailCluster.Actors.Tests.Mailboxes.ObjectStorage;
+using MailCluster.Storage.ColdMail;
+using MailCluster.Storage.ObjectStorage;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.Objects;
+namespace MailCluster.Actors.Tests.Mailboxes.ColdMail;
 
 /// <summary>Tests the requests that packed mail takes, and what a reader and the audit make of a bad pack.</summary>
 public abstract class PackReadingSuite(SealingEngine sealing) : PackedStoreSuite(sealing)

@@ -2,14 +2,15 @@ using System.Text;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tests.Mailboxes.ObjectStorage;
 using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Objects;
 using MailCluster.Shared;
-using MailCluster.Storage.Bodies;
-using MailCluster.Storage.Packs;
+using MailCluster.Storage.ColdMail;
+using MailCluster.Storage.ObjectStorage;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.Objects;
+namespace MailCluster.Actors.Tests.Mailboxes.ColdMail;
 
 /// <summary>The steps that the tests of packs share.</summary>
 public abstract class PackedStoreSuite(SealingEngine sealing) : StoreSuite(sealing)

@@ -1,10 +1,11 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tests.Mailboxes.ObjectStorage;
 using MailCluster.Actors.Tests.StoreConformance;
-using MailCluster.Storage.Bodies;
-using MailCluster.Storage.Packs;
+using MailCluster.Storage.ColdMail;
+using MailCluster.Storage.ObjectStorage;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.Objects;
+namespace MailCluster.Actors.Tests.Mailboxes.ColdMail;
 
 /// <summary>Tests which mail is packed, and how packs are rewritten and released.</summary>
 public abstract class PackingSuite(SealingEngine sealing) : PackedStoreSuite(sealing)

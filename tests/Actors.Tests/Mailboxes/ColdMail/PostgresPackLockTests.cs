@@ -1,9 +1,9 @@
 using MailCluster.Actors.Tests.StoreConformance;
-using MailCluster.Storage.Bodies;
-using MailCluster.Storage.Packs;
+using MailCluster.Storage.ColdMail;
+using MailCluster.Storage.ObjectStorage;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.Objects;
+namespace MailCluster.Actors.Tests.Mailboxes.ColdMail;
 
 /// <summary>Tests packs beside other transactions. Packing waits for no row of a tenant (I16).</summary>
 public sealed class PostgresPackLockTests : PackedStoreSuite

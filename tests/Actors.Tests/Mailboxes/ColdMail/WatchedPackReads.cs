@@ -1,6 +1,6 @@
 using MailCluster.Objects;
 
-namespace MailCluster.Actors.Tests.Objects;
+namespace MailCluster.Actors.Tests.Mailboxes.ColdMail;
 
 /// <summary>Passes all requests on, and announces each read of a pack with its size.</summary>
 internal sealed class WatchedPackReads(IObjectStore inner, Func<long, Task> beforeRead) : IObjectStore

@@ -1,7 +1,9 @@
+using MailCluster.Actors.Tests.Mailboxes.ColdMail;
 using MailCluster.Actors.Tests.StoreConformance;
+using MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.Objects;
+namespace MailCluster.Actors.Tests.Mailboxes.ObjectStorage;
 
 public sealed class DirectoryBodyTests() : SealedBodySuite(new(new SqliteEngine(), null));
 

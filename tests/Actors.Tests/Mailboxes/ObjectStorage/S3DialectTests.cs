@@ -8,7 +8,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.Objects;
+namespace MailCluster.Actors.Tests.Mailboxes.ObjectStorage;
 
 /// <summary>Tests the answers in which Google Cloud Storage, Cloudflare R2 and Backblaze B2 differ from S3.</summary>
 public sealed class S3DialectTests : IDisposable

@@ -5,7 +5,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.Objects;
+namespace MailCluster.Actors.Tests.Mailboxes.ObjectStorage;
 
 /// <summary>Tests that each kind of failure of an S3 server ends in a clear error.</summary>
 [Trait("Group", "objects")]

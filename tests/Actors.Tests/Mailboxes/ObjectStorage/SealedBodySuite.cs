@@ -2,12 +2,13 @@ using System.Text;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tests.StoreConformance;
+using MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 using MailCluster.Objects;
 using MailCluster.Shared;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.Objects;
+namespace MailCluster.Actors.Tests.Mailboxes.ObjectStorage;
 
 /// <summary>Runs the body suite with sealed bodies and objects, and adds outages, damage, moves and deletion.</summary>
 public abstract class SealedBodySuite(SealingEngine sealing) : BodySuite(sealing)

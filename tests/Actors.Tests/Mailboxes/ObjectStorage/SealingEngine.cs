@@ -1,13 +1,14 @@
 using System.Collections.Concurrent;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tests.Mailboxes.ColdMail;
 using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Objects;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Secrets;
 using MailCluster.Testing;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.Objects;
+namespace MailCluster.Actors.Tests.Mailboxes.ObjectStorage;
 
 /// <summary>One S3 server for a test class, whose tests run one at a time and may kill it.</summary>
 public sealed class S3Fixture : IDisposable

@@ -1,11 +1,11 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Objects;
-using MailCluster.Storage.Bodies;
+using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Secrets;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.Objects;
+namespace MailCluster.Actors.Tests.Mailboxes.ObjectStorage;
 
 public sealed class SilentObjectStoreTests : IDisposable
 {

@@ -3,9 +3,13 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Stores.Terms;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Access;
 
 /// <summary>The audit log, administrators, tokens, domain claims and second factors.</summary>
 public abstract class AccessSuite(IStoreEngine engine) : StoreSuite(engine)

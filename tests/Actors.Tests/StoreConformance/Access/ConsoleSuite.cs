@@ -1,14 +1,17 @@
 using System.Net;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 using MailCluster.Shared.Tracing;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Diagnosis;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Access;
 
 /// <summary>Web sessions, hourly counts, recent logins and the search of the directory.</summary>
 public abstract class ConsoleSuite(IStoreEngine engine) : StoreSuite(engine)

@@ -3,7 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Access;
 
 /// <summary>Tests how every store handles imported password hashes, app passwords and user imports.</summary>
 public abstract class PasswordSuite(IStoreEngine engine) : StoreSuite(engine)

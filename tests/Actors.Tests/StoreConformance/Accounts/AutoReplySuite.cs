@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Accounts;
 
 /// <summary>Tests the out-of-office reply contract that every store must meet.</summary>
 public abstract class AutoReplySuite(IStoreEngine engine) : StoreSuite(engine)

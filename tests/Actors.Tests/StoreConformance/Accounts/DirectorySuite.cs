@@ -5,7 +5,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Accounts;
 
 /// <summary>Tests how every store handles tenants, domains, users and aliases.</summary>
 public abstract class DirectorySuite(IStoreEngine engine) : StoreSuite(engine)

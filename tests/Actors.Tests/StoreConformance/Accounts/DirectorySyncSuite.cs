@@ -2,9 +2,12 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores.Accounts.Ldap;
+using MailCluster.Storage.Stores.Filters.Sieve;
+using MailCluster.Storage.Stores.Outbound;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Accounts;
 
 /// <summary>Tests the stores behind the sync of LDAP directories.</summary>
 public abstract class DirectorySyncSuite(IStoreEngine engine) : StoreSuite(engine)

@@ -3,10 +3,11 @@ using MailCluster.Shared;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Accounts;
 using Xunit;
 using static System.FormattableString;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Accounts;
 
 /// <summary>Erasing a user leaves no row behind, and works in batches.</summary>
 public abstract class ErasureSuite(IStoreEngine engine) : StoreSuite(engine)

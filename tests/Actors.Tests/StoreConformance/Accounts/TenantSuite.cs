@@ -4,7 +4,7 @@ using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Smtp;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Accounts;
 
 /// <summary>Tests how every store handles tenants.</summary>
 public abstract class TenantSuite(IStoreEngine engine) : StoreSuite(engine)

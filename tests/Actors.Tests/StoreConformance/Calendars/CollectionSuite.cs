@@ -5,14 +5,14 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Shards;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using MailCluster.Storage.Collections;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores.Calendars;
 using MailCluster.Testing;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Calendars;
 
 /// <summary>Calendars and address books, changed through real mailbox actors.</summary>
 public abstract class CollectionSuite(IStoreEngine engine) : StoreSuite(engine)

@@ -6,7 +6,7 @@ using MailCluster.Shared.Tracing;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Diagnosis;
 
 /// <summary>Tests every store's message trace through its writer and its queries.</summary>
 public abstract class TraceSuite(IStoreEngine engine) : StoreSuite(engine)

@@ -3,7 +3,7 @@ using MailCluster.Shared;
 using MailCluster.Storage.Postgres;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 
 /// <summary>
 /// Tests how every store handles message bodies: staged in chunks, read in chunks, and deleted when unreferenced.

@@ -1,13 +1,13 @@
-using MailCluster.Actors.Expiry;
+using MailCluster.Actors.ColdMail;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.Expiry;
+using MailCluster.Storage.ColdMail.Caches;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 
 /// <summary>Tests the expiry of parsed headers and of the full-text index on every store.</summary>
 public abstract class CacheExpirySuite(IStoreEngine engine) : StoreSuite(engine)

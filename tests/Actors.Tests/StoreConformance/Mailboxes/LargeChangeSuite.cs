@@ -6,7 +6,7 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 
 /// <summary>A command on many messages takes many small commits, and a COPY is still all-or-nothing.</summary>
 public abstract class LargeChangeSuite(IStoreEngine engine) : StoreSuite(engine)

@@ -3,10 +3,12 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Stores.Mailboxes;
 using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Terms;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 
 /// <summary>Delivery, STATUS and SELECT do not read the messages and folders that they do not need.</summary>
 public abstract class LargeMailboxSuite(IStoreEngine engine) : StoreSuite(engine)

@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 
 /// <summary>Tests every store's cache of data parsed from messages.</summary>
 public abstract class MessageCacheSuite(IStoreEngine engine) : StoreSuite(engine)

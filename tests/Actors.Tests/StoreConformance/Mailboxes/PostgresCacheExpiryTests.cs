@@ -1,7 +1,7 @@
 using MailCluster.Storage.Postgres.FullText;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 
 public sealed class PostgresCacheExpiryTests() : CacheExpirySuite(new PostgresEngine())
 {

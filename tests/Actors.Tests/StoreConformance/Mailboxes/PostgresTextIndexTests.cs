@@ -6,7 +6,7 @@ using MailCluster.Storage.Postgres.FullText;
 using Npgsql;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 
 public sealed class PostgresTextIndexTests() : TextIndexSuite(new PostgresEngine())
 {

@@ -4,7 +4,7 @@ using MailCluster.Shared.Smtp;
 using MailCluster.Shared.Text;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 
 /// <summary>Tests how every store keeps and restores removed data (I2, I4, I5, I9).</summary>
 public abstract class RemovedSuite(IStoreEngine engine) : StoreSuite(engine)

@@ -3,9 +3,10 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
+using MailCluster.Storage.Stores.Accounts;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 
 /// <summary>A store keeps everything that a removal takes, and a restore brings it back.</summary>
 public abstract class RestoreSuite(IStoreEngine engine) : StoreSuite(engine)

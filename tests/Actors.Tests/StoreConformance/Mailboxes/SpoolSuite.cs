@@ -4,7 +4,7 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Smtp;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 
 /// <summary>Tests how every store handles mail that is spooled for local mailboxes (I1, I2).</summary>
 public abstract class SpoolSuite(IStoreEngine engine) : StoreSuite(engine)

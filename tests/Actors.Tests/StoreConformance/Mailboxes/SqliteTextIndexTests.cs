@@ -2,9 +2,10 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores.Mailboxes;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 
 public sealed class SqliteTextIndexTests() : TextIndexSuite(new SqliteEngine())
 {

@@ -3,7 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 
 /// <summary>Memory is measured for the whole process, so this suite runs alone.</summary>
 [CollectionDefinition(Name, DisableParallelization = true)]

@@ -4,10 +4,11 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Postgres.FullText;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores.Mailboxes;
 using Xunit;
 using static MailCluster.Actors.Storage.IndexVerdict;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 
 /// <summary>Tests every store's full-text index.</summary>
 public abstract class TextIndexSuite(IStoreEngine engine) : StoreSuite(engine)

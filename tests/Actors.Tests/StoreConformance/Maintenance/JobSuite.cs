@@ -3,9 +3,12 @@ using MailCluster.Actors.Storage;
 using MailCluster.Storage;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Filters;
+using MailCluster.Storage.Stores.Outbound;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Maintenance;
 
 /// <summary>The stored positions, counters and indexes that keep routine work small.</summary>
 public abstract class JobSuite(IStoreEngine engine) : StoreSuite(engine)

@@ -3,7 +3,7 @@ using MailCluster.Storage.Postgres;
 using Npgsql;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Maintenance;
 
 public sealed class PostgresJobClaimTests() : StoreSuite(new PostgresEngine())
 {

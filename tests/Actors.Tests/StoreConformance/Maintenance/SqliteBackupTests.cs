@@ -6,7 +6,7 @@ using MailCluster.Storage;
 using MailCluster.Storage.Sqlite;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Maintenance;
 
 /// <summary>Tests backing up the embedded store to one file and restoring it (I1, I4).</summary>
 public sealed class SqliteBackupTests : IAsyncLifetime

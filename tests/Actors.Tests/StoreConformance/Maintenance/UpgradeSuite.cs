@@ -4,7 +4,7 @@ using MailCluster.Storage.Upgrades;
 using Npgsql;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Maintenance;
 
 public sealed class SqliteUpgradeTests() : UpgradeSuite(new SqliteEngine())
 {

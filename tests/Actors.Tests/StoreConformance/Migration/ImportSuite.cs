@@ -3,7 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Migration;
 
 /// <summary>Tests how every store handles imported messages.</summary>
 public abstract class ImportSuite(IStoreEngine engine) : StoreSuite(engine)

@@ -3,9 +3,10 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Smtp;
+using MailCluster.Storage.Stores.Outbound;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Outbound;
 
 /// <summary>Tests how every store handles the outbound queue.</summary>
 public abstract class OutboundSuite(IStoreEngine engine) : StoreSuite(engine)

@@ -3,11 +3,12 @@ using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Storage.Postgres;
-using MailCluster.Storage.Renames;
 using MailCluster.Storage.Sqlite;
+using MailCluster.Storage.Stores.Accounts.Renames;
+using MailCluster.Storage.Stores.Outbound;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Outbound;
 
 public sealed class SqliteSendingTests() : SendingSuite(new SqliteEngine());
 

@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Outbound;
 
 /// <summary>Tests how every store enforces the outbound sending limits of users.</summary>
 public abstract class SentSuite(IStoreEngine engine) : StoreSuite(engine)

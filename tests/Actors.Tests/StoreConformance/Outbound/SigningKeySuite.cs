@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Outbound;
 
 /// <summary>Tests how every store handles DKIM signing keys.</summary>
 public abstract class SigningKeySuite(IStoreEngine engine) : StoreSuite(engine)

@@ -7,7 +7,7 @@ using MailCluster.Storage.Stores.Sharing;
 using Npgsql;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Sharing;
 
 public sealed class PostgresGrantTests() : StoreSuite(new PostgresEngine())
 {

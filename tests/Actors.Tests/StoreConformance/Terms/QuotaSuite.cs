@@ -3,7 +3,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Terms;
 
 /// <summary>Tests how every store handles quotas and the usage that counts against them.</summary>
 public abstract class QuotaSuite(IStoreEngine engine) : StoreSuite(engine)

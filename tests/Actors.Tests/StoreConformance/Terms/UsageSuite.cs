@@ -2,9 +2,11 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Terms;
 using Xunit;
 
-namespace MailCluster.Actors.Tests.StoreConformance;
+namespace MailCluster.Actors.Tests.StoreConformance.Terms;
 
 /// <summary>Totals of tenants and domains are exact, and neither they nor retention visit every account.</summary>
 public abstract class UsageSuite(IStoreEngine engine) : StoreSuite(engine)

@@ -5,7 +5,7 @@ using MailCluster.Storage;
 using MailCluster.Storage.Secrets;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Secrets;
+namespace MailCluster.Frontend.Tests.Access.Secrets;
 
 public sealed class MasterKeyFileTests : IDisposable
 {

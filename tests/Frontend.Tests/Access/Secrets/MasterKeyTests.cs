@@ -7,14 +7,17 @@ using MailCluster.Frontend.Commands.MasterKeys;
 using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Frontend.Tests.Setup;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage;
-using MailCluster.Storage.Inspection;
+using MailCluster.Storage.Offline;
+using MailCluster.Storage.SealedPasswords;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Outbound.Dkim;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Secrets;
+namespace MailCluster.Frontend.Tests.Access.Secrets;
 
 /// <summary>Each test starts from a store that has a DKIM key and no master key.</summary>
 public sealed class MasterKeyTests : IAsyncLifetime

@@ -1,12 +1,13 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Postgres;
+using MailCluster.Storage.SealedPasswords;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
 using Npgsql;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Secrets;
+namespace MailCluster.Frontend.Tests.Access.Secrets;
 
 public sealed class PostgresSealingNode() : SealingNode(isCluster: true);
 

@@ -5,14 +5,15 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sasl;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Secrets;
+namespace MailCluster.Frontend.Tests.Access.Secrets;
 
 /// <summary>A node with a master key, whose counts are above those of released versions.</summary>
 public abstract class SealingNode(bool isCluster) : ManagedNode(isCluster, hasMasterKey: true)

@@ -2,17 +2,17 @@ using System.Diagnostics;
 using System.Net;
 using System.Text;
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Limits;
-using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Options;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
 using MailCluster.Web.Sessions;
 using Microsoft.AspNetCore.Http;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Secrets;
+namespace MailCluster.Frontend.Tests.Access.Secrets;
 
 public sealed class SqliteSealingNode() : SealingNode(isCluster: false)
 {

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using MailCluster.Admin.Access.SingleSignOn;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.SingleSignOn;
 using MailCluster.Intake.SingleSignOn;
 using MailCluster.Remote.OpenId;
 using MailCluster.Shared.Sasl;
@@ -8,7 +8,7 @@ using MailCluster.Shared.Tokens;
 using Microsoft.AspNetCore.Http;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.SingleSignOn;
+namespace MailCluster.Frontend.Tests.Access.SingleSignOn;
 
 /// <summary>Plays the tokens and the errors of widely used providers.</summary>
 [Collection(nameof(SqliteSignOnNode))]

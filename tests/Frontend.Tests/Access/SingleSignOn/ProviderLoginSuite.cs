@@ -2,11 +2,11 @@ using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using MailCluster.Actors.Collections;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using Microsoft.AspNetCore.WebUtilities;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.SingleSignOn;
+namespace MailCluster.Frontend.Tests.Access.SingleSignOn;
 
 [Collection(nameof(SqliteSignOnNode))]
 public sealed class SqliteProviderLoginTests(SqliteSignOnNode node) : ProviderLoginSuite(node);

@@ -1,6 +1,6 @@
 using MailCluster.Frontend.Tests.Admin;
 
-namespace MailCluster.Frontend.Tests.SingleSignOn;
+namespace MailCluster.Frontend.Tests.Access.SingleSignOn;
 
 /// <summary>The rows of <see cref="RoleTable"/>. The test's DNS has no address for the issuer.</summary>
 internal static class ProviderRoles

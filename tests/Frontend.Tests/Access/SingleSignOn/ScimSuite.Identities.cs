@@ -1,16 +1,17 @@
 using System.Text.Json.Nodes;
+using MailCluster.Admin.Access.SecondFactors;
+using MailCluster.Admin.Access.Tokens;
+using MailCluster.Admin.Accounts.Onboarding;
+using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Http;
-using MailCluster.Admin.Onboarding;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.SecondFactors;
-using MailCluster.Admin.Tokens;
-using MailCluster.Admin.Users;
-using MailCluster.Frontend.Tests.Management;
-using MailCluster.Storage.Stores;
+using MailCluster.Frontend.Tests.Support;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 using Xunit;
-using static MailCluster.Frontend.Tests.Import.TenantMove;
+using static MailCluster.Frontend.Tests.Migration.TenantMove;
 
-namespace MailCluster.Frontend.Tests.SingleSignOn;
+namespace MailCluster.Frontend.Tests.Access.SingleSignOn;
 
 /// <summary>Leavers, namesakes, returning users and permanent ids.</summary>
 public abstract partial class ScimSuite

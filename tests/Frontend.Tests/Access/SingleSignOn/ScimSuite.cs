@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Actors.Collections;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.SingleSignOn;
+namespace MailCluster.Frontend.Tests.Access.SingleSignOn;
 
 [Collection(nameof(SqliteSignOnNode))]
 public sealed class SqliteScimTests(SqliteSignOnNode node) : ScimSuite(node);

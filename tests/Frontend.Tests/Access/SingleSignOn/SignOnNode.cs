@@ -1,13 +1,13 @@
 using System.Net;
+using MailCluster.Admin.Access.SingleSignOn;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.SingleSignOn;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailKit;
 using MailKit.Net.Imap;
 using MailKit.Security;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.SingleSignOn;
+namespace MailCluster.Frontend.Tests.Access.SingleSignOn;
 
 [CollectionDefinition(nameof(SqliteSignOnNode))]
 public sealed class SqliteSignOnNode() : SignOnNode(isCluster: false), ICollectionFixture<SqliteSignOnNode>;

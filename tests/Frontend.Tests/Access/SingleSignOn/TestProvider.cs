@@ -10,7 +10,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.SingleSignOn;
+namespace MailCluster.Frontend.Tests.Access.SingleSignOn;
 
 /// <summary>A login provider on loopback that signs any claims. The group "sso" uses real providers.</summary>
 internal sealed class TestProvider : IAsyncDisposable

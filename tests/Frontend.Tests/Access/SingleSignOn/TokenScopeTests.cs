@@ -2,10 +2,10 @@ using System.Net;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Tests.Cli;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.SingleSignOn;
+namespace MailCluster.Frontend.Tests.Access.SingleSignOn;
 
 /// <summary>Tests the API tokens that work only for SCIM, and those that expire.</summary>
 [Collection(nameof(SqliteSignOnNode))]

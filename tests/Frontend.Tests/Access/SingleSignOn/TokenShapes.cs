@@ -1,4 +1,4 @@
-namespace MailCluster.Frontend.Tests.SingleSignOn;
+namespace MailCluster.Frontend.Tests.Access.SingleSignOn;
 
 /// <summary>
 /// The claims of a provider's default tokens, besides the times and the main issuer. An apostrophe stands for a

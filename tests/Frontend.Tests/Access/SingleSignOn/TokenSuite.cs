@@ -4,9 +4,9 @@ using System.Net.Sockets;
 using System.Numerics;
 using System.Text;
 using MailCluster.Actors.Collections;
-using MailCluster.Admin.AppPasswords;
+using MailCluster.Admin.Access.AppPasswords;
 using MailCluster.Admin.Operations;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Intake.SingleSignOn;
 using MailCluster.Shared.Sasl;
 using MailKit;
@@ -16,7 +16,7 @@ using MailKit.Net.Smtp;
 using MailKit.Security;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.SingleSignOn;
+namespace MailCluster.Frontend.Tests.Access.SingleSignOn;
 
 [Collection(nameof(SqliteSignOnNode))]
 public sealed class SqliteTokenTests(SqliteSignOnNode node) : TokenSuite(node);

@@ -1,16 +1,16 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Sending;
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sieve;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailKit;
 using MailKit.Net.Smtp;
 using MailKit.Security;
 using MimeKit;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Translations;
+namespace MailCluster.Frontend.Tests.Accounts.Languages;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteLanguageTests(SqliteNode node) : LanguageSuite(node);

@@ -1,11 +1,11 @@
 using System.Text;
 using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Translations;
-using MailCluster.Admin.Languages;
+using MailCluster.Admin.Accounts.Languages;
 using MailCluster.Shared.Translations;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Translations;
+namespace MailCluster.Frontend.Tests.Accounts.Languages;
 
 public sealed class PoFileTests : IDisposable
 {

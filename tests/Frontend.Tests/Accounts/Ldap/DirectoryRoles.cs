@@ -1,6 +1,6 @@
 using MailCluster.Frontend.Tests.Admin;
 
-namespace MailCluster.Frontend.Tests.Directories;
+namespace MailCluster.Frontend.Tests.Accounts.Ldap;
 
 /// <summary>The rows of <see cref="RoleTable"/>. The test's DNS has no SRV record, so no server is contacted.</summary>
 internal static class DirectoryRoles

@@ -1,9 +1,9 @@
-using MailCluster.Admin.Directories;
+using MailCluster.Admin.Accounts.Ldap;
 using MailCluster.Admin.Operations;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Directories;
+namespace MailCluster.Frontend.Tests.Accounts.Ldap;
 
 /// <summary>Saving settings looks nothing up and contacts no server.</summary>
 public sealed class DirectorySettingsTests(RunningNode node) : IClassFixture<RunningNode>

@@ -1,10 +1,9 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Webhooks;
-using MailCluster.Admin.Directories;
-using MailCluster.Storage.Stores;
+using MailCluster.Admin.Accounts.Ldap;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Directories;
+namespace MailCluster.Frontend.Tests.Accounts.Ldap;
 
 public sealed class SyncEventTests
 {

@@ -1,13 +1,13 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Aliases;
-using MailCluster.Admin.Directories;
+using MailCluster.Admin.Accounts.Aliases;
+using MailCluster.Admin.Accounts.Ldap;
 using MailCluster.Admin.Http;
 using MailCluster.Shared;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 using MailCluster.Storage.Stores.Sharing;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Directories;
+namespace MailCluster.Frontend.Tests.Accounts.Ldap;
 
 public sealed class SyncPlanTests
 {

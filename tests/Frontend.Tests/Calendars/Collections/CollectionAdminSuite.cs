@@ -1,13 +1,13 @@
 using System.IO.Compression;
 using System.Net;
 using System.Text;
-using MailCluster.Admin.Collections;
+using MailCluster.Admin.Calendars.Collections;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Quotas;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Admin.Terms.Quotas;
+using MailCluster.Frontend.Tests.Support;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Collections;
+namespace MailCluster.Frontend.Tests.Calendars.Collections;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteCollectionAdminTests(SqliteNode node) : CollectionAdminSuite(node);

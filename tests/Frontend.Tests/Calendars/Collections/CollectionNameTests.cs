@@ -1,7 +1,7 @@
-using MailCluster.Admin.Collections;
+using MailCluster.Admin.Calendars.Collections;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Collections;
+namespace MailCluster.Frontend.Tests.Calendars.Collections;
 
 public sealed class CollectionNameTests
 {

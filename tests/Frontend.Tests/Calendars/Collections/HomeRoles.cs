@@ -1,6 +1,6 @@
 using MailCluster.Frontend.Tests.Admin;
 
-namespace MailCluster.Frontend.Tests.Collections;
+namespace MailCluster.Frontend.Tests.Calendars.Collections;
 
 /// <summary>The rows of <see cref="RoleTable"/> for the tenant's address book and for hidden shares.</summary>
 internal static class HomeRoles

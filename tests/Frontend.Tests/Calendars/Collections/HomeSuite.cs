@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Sharing;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared;
-using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Calendars;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Collections;
+namespace MailCluster.Frontend.Tests.Calendars.Collections;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteHomeTests(SqliteNode node) : HomeSuite(node);

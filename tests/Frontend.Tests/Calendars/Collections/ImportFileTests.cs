@@ -7,7 +7,7 @@ using MailCluster.Calendars.Files;
 using MailCluster.Shared;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Collections;
+namespace MailCluster.Frontend.Tests.Calendars.Collections;
 
 public sealed class ImportFileTests
 {

@@ -4,7 +4,7 @@ using MailCluster.Shared;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Dav;
+namespace MailCluster.Frontend.Tests.Calendars.Dav;
 
 [Collection(nameof(DavNode))]
 public sealed class DavAccessTests(DavNode node)

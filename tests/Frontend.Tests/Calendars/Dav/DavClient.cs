@@ -2,7 +2,7 @@ using System.Text;
 using System.Xml.Linq;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Dav;
+namespace MailCluster.Frontend.Tests.Calendars.Dav;
 
 /// <summary>Sends one user's requests on one connection.</summary>
 internal sealed class DavClient(Uri server, string address, string source) : IDisposable

@@ -1,7 +1,7 @@
 using System.Net.Http.Json;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Dav;
+namespace MailCluster.Frontend.Tests.Calendars.Dav;
 
 [CollectionDefinition(nameof(DavNode))]
 public sealed class DavNodeDefinition : ICollectionFixture<DavNode>;

@@ -1,7 +1,7 @@
 using Xunit;
-using static MailCluster.Frontend.Tests.Dav.DavClient;
+using static MailCluster.Frontend.Tests.Calendars.Dav.DavClient;
 
-namespace MailCluster.Frontend.Tests.Dav;
+namespace MailCluster.Frontend.Tests.Calendars.Dav;
 
 [Collection(nameof(DavNode))]
 public sealed class DavReportTests(DavNode node)

@@ -1,8 +1,8 @@
 using MailCluster.Shared.Sharing;
 using Xunit;
-using static MailCluster.Frontend.Tests.Dav.DavClient;
+using static MailCluster.Frontend.Tests.Calendars.Dav.DavClient;
 
-namespace MailCluster.Frontend.Tests.Dav;
+namespace MailCluster.Frontend.Tests.Calendars.Dav;
 
 /// <summary>Ann shares, and Bob reads or writes. The class has its own node, because of grants to anyone.</summary>
 public sealed class DavShareTests(DavNode node) : IClassFixture<DavNode>

@@ -5,7 +5,7 @@ using MailCluster.Storage.Stores;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Dav;
+namespace MailCluster.Frontend.Tests.Calendars.Dav;
 
 /// <summary>Gives rights on a <see cref="DavNode"/>, and reads homes and changes as a client does.</summary>
 internal static class DavSharing

@@ -1,8 +1,8 @@
 using System.Text;
 using Xunit;
-using static MailCluster.Frontend.Tests.Dav.DavClient;
+using static MailCluster.Frontend.Tests.Calendars.Dav.DavClient;
 
-namespace MailCluster.Frontend.Tests.Dav;
+namespace MailCluster.Frontend.Tests.Calendars.Dav;
 
 [Collection(nameof(DavNode))]
 public sealed class DavWriteTests(DavNode node)

@@ -3,7 +3,7 @@ using MailCluster.Storage.Stores;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Dav;
+namespace MailCluster.Frontend.Tests.Calendars.Dav;
 
 /// <summary>Each test has a tenant of its own.</summary>
 public sealed class TenantBookTests(DavNode node) : IClassFixture<DavNode>

@@ -5,18 +5,19 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using MailCluster.Actors.Cluster.Wire;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Certificates;
+using MailCluster.Admin.Domains.Certificates;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Certificates;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Options;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Remote.Acme;
 using MailCluster.Remote.Dns;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Domains.Certificates;
 using MailCluster.Testing;
 using MailCluster.Testing.Dns;
 using Microsoft.Extensions.Configuration;
@@ -24,7 +25,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Certificates;
+namespace MailCluster.Frontend.Tests.Domains.Certificates;
 
 /// <summary>
 /// The ACME services of one node on a real store and resolver, with a mock CA. The clock moves only on request, and the

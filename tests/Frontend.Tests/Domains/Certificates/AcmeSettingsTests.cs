@@ -4,7 +4,7 @@ using MailCluster.Frontend.Options;
 using MailCluster.Remote.Certificates;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Certificates;
+namespace MailCluster.Frontend.Tests.Domains.Certificates;
 
 public sealed class AcmeSettingsTests : IDisposable
 {

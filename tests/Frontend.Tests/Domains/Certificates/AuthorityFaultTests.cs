@@ -1,12 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
-using MailCluster.Admin.Certificates;
+using MailCluster.Admin.Domains.Certificates;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Tests.Conformance;
 using MailCluster.Remote.Acme;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Certificates;
+namespace MailCluster.Frontend.Tests.Domains.Certificates;
 
 /// <summary>Tests a CA that is down, applies rate limits, or answers wrongly.</summary>
 public sealed class AuthorityFaultTests

@@ -1,13 +1,13 @@
 using MailCluster.Actors.Jobs;
-using MailCluster.Admin.Certificates;
+using MailCluster.Admin.Domains.Certificates;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Certificates;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Domains.Certificates;
 using MailCluster.Testing.Dns;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Certificates;
+namespace MailCluster.Frontend.Tests.Domains.Certificates;
 
 /// <summary>Tests which names are ordered, and when.</summary>
 public sealed class OrderingTests

@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Certificates;
+namespace MailCluster.Frontend.Tests.Domains.Certificates;
 
 /// <summary>Tests renewal information (RFC 9773).</summary>
 public sealed class RenewalInformationTests

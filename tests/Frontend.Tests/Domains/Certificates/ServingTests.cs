@@ -2,16 +2,16 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.Security;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Certificates;
+using MailCluster.Admin.Domains.Certificates;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Tests.Setup;
 using MailCluster.Storage.Secrets;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Domains;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Certificates;
+namespace MailCluster.Frontend.Tests.Domains.Certificates;
 
 /// <summary>Tests which certificate a name gets, and what that costs in reads and memory.</summary>
 public sealed class ServingTests

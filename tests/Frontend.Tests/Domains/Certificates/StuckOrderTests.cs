@@ -1,8 +1,8 @@
-using MailCluster.Admin.Certificates;
+using MailCluster.Admin.Domains.Certificates;
 using MailCluster.Admin.Operations;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Certificates;
+namespace MailCluster.Frontend.Tests.Domains.Certificates;
 
 /// <summary>Tests that no answer which RFC 8555 allows keeps a name from its certificate.</summary>
 public sealed class StuckOrderTests

@@ -2,12 +2,12 @@ using System.Text;
 using MailCluster.Intake.JunkControl;
 using MailCluster.NodeHost;
 using MailCluster.Shared.Learning;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 using MimeKit;
 using MimeKit.Cryptography;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Feedback;
+namespace MailCluster.Frontend.Tests.Filters.Learning;
 
 public abstract partial class ClassifierSuite
 {

@@ -1,4 +1,5 @@
-using MailCluster.Frontend.Tests.Sieve;
+using MailCluster.Frontend.Tests.Filters.Sieve;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Intake.JunkControl;
 using MailKit;
 using MailKit.Net.Pop3;
@@ -6,7 +7,7 @@ using MailKit.Security;
 using Xunit;
 using FolderAccess = MailKit.FolderAccess;
 
-namespace MailCluster.Frontend.Tests.Feedback;
+namespace MailCluster.Frontend.Tests.Filters.Learning;
 
 [Collection(nameof(SqliteFeedbackNode))]
 public sealed class SqliteClassifierTests(SqliteFeedbackNode node) : ClassifierSuite(node);

@@ -1,15 +1,16 @@
 using MailCluster.Actors.Collections;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Filters.Quarantine;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Quarantine;
-using MailCluster.Frontend.Tests.Sieve;
+using MailCluster.Frontend.Tests.Filters.Sieve;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Intake.JunkControl;
 using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Learning;
+using MailCluster.Storage.Stores.Filters.Learning;
 using MailKit;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Feedback;
+namespace MailCluster.Frontend.Tests.Filters.Learning;
 
 [Collection(nameof(SqliteFeedbackNode))]
 public sealed class SqliteJunkLearningTests(SqliteFeedbackNode node) : JunkLearningSuite(node);

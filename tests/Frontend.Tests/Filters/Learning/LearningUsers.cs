@@ -1,12 +1,13 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Learning;
+using MailCluster.Admin.Filters.Learning;
 using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Tests.Support;
 using MailKit;
 using Xunit;
 using FolderAccess = MailKit.FolderAccess;
 
-namespace MailCluster.Frontend.Tests.Feedback;
+namespace MailCluster.Frontend.Tests.Filters.Learning;
 
 /// <summary>The actions with which the users of a test teach the classifier, and see its verdicts.</summary>
 public abstract class LearningUsers(FeedbackNode node)

@@ -3,7 +3,7 @@ using MailCluster.Shared.Learning;
 using MailCluster.Shared.Mailboxes.Folders;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Feedback;
+namespace MailCluster.Frontend.Tests.Filters.Learning;
 
 public sealed class RetractionWireTests
 {

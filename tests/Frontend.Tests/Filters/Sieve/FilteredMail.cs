@@ -1,11 +1,11 @@
 using System.Text;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sieve;
 using MailCluster.Frontend.Edge;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Frontend.Tests.Edge;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Intake.Inspection;
 using MailCluster.Remote.Origin;
 using MailCluster.Remote.SenderChecks;
@@ -14,7 +14,7 @@ using MailCluster.Shared.Mailboxes;
 using Xunit;
 using HeaderField = MailCluster.Intake.Inspection.HeaderField;
 
-namespace MailCluster.Frontend.Tests.Sieve;
+namespace MailCluster.Frontend.Tests.Filters.Sieve;
 
 /// <param name="Flags">The system flags, followed by the keywords.</param>
 internal sealed record FiledMessage(string Folder, string Flags, string Text, uint WireOctets)

@@ -1,7 +1,7 @@
 using MailCluster.Actors.Sieve;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Sieve;
+namespace MailCluster.Frontend.Tests.Filters.Sieve;
 
 public sealed class HeavyWorkTests
 {

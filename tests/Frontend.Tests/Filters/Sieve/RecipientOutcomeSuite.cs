@@ -1,13 +1,13 @@
 using System.Globalization;
 using System.Text.Json;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Quotas;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Admin.Terms.Quotas;
+using MailCluster.Frontend.Tests.Support;
 using MailKit;
 using MailKit.Search;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Sieve;
+namespace MailCluster.Frontend.Tests.Filters.Sieve;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteRecipientOutcomeTests(SqliteNode node) : RecipientOutcomeSuite(node);

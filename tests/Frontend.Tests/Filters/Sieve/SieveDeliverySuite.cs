@@ -1,14 +1,14 @@
 using MailCluster.Actors.Mailboxes.Folders;
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Quotas;
-using MailCluster.Admin.Sieve;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Admin.Terms.Quotas;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Remote.Origin;
 using MailCluster.Shared.Mailboxes.Folders;
 using MimeKit;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Sieve;
+namespace MailCluster.Frontend.Tests.Filters.Sieve;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteSieveDeliveryTests(SqliteNode node) : SieveDeliverySuite(node);

@@ -1,15 +1,15 @@
 using System.Text;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sieve;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared;
 using MailCluster.Shared.Sieve;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters.Sieve;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Sieve;
+namespace MailCluster.Frontend.Tests.Filters.Sieve;
 
 [Collection(nameof(SqliteNode))]
 public sealed class SqliteSieveScriptTests(SqliteNode node) : SieveScriptSuite(node);

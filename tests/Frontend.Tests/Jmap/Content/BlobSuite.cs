@@ -1,6 +1,6 @@
 using System.Net;
 using MailCluster.Actors.Jobs;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Jmap.Core;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;

@@ -3,7 +3,7 @@ using System.Text;
 using MailCluster.Remote.Signing;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Dkim;
+namespace MailCluster.Frontend.Tests.Outbound.Dkim;
 
 public sealed class DkimKeyTextTests
 {

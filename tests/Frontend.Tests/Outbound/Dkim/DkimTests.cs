@@ -1,14 +1,15 @@
 using System.Net.Http.Json;
 using MailCluster.Actors.Jobs;
-using MailCluster.Admin.Dkim;
+using MailCluster.Admin.Outbound.Dkim;
 using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Tests.Cli;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Outbound.Dkim;
 using MailCluster.Testing.Dns;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Dkim;
+namespace MailCluster.Frontend.Tests.Outbound.Dkim;
 
 public sealed class DkimTests : IAsyncLifetime
 {

@@ -5,7 +5,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
 using MailCluster.Actors.Jobs;
-using MailCluster.Admin.Dkim;
+using MailCluster.Admin.Outbound.Dkim;
 using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Testing.Dns;
@@ -17,7 +17,7 @@ using MimeKit.Cryptography;
 using Org.BouncyCastle.Crypto;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Dkim;
+namespace MailCluster.Frontend.Tests.Outbound.Dkim;
 
 /// <summary>Submits mail to a node, receives it as a remote server, and verifies its signatures with MimeKit.</summary>
 public sealed partial class OutgoingSignatureTests : IAsyncLifetime

@@ -1,14 +1,14 @@
 using System.Text;
-using MailCluster.Admin.Feedback;
+using MailCluster.Admin.Outbound.Feedback;
 using MailCluster.Messages.Reports;
 using MailCluster.Remote.Feedback;
 using MailCluster.Remote.Signing;
-using MailCluster.Storage.Stores.Feedback;
+using MailCluster.Storage.Stores.Outbound.Feedback;
 using MimeKit;
 using Xunit;
-using static MailCluster.Frontend.Tests.Feedback.ReportSamples;
+using static MailCluster.Frontend.Tests.Outbound.Feedback.ReportSamples;
 
-namespace MailCluster.Frontend.Tests.Feedback;
+namespace MailCluster.Frontend.Tests.Outbound.Feedback;
 
 public sealed class ReportReadingTests
 {

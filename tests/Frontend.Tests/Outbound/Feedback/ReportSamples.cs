@@ -2,7 +2,7 @@ using System.IO.Compression;
 using System.Text;
 using MimeKit;
 
-namespace MailCluster.Frontend.Tests.Feedback;
+namespace MailCluster.Frontend.Tests.Outbound.Feedback;
 
 /// <summary>Builds reports in the forms that real senders use.</summary>
 internal static class ReportSamples

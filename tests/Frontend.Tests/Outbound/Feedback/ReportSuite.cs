@@ -5,14 +5,16 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Feedback;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Tracing;
-using MailCluster.Admin.Feedback;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Admin.Outbound.Feedback;
+using MailCluster.Frontend.Tests.Outbound.Webhooks;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Intake.Inspection;
 using MailCluster.Messages.Reports;
 using MailCluster.Shared;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Tracing;
-using MailCluster.Storage.Stores.Feedback;
+using MailCluster.Storage.Stores.Outbound.Feedback;
 using MailKit.Net.Smtp;
 using Microsoft.Extensions.DependencyInjection;
 using MimeKit;
@@ -20,7 +22,7 @@ using MimeKit.Cryptography;
 using Org.BouncyCastle.Crypto.Parameters;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Feedback;
+namespace MailCluster.Frontend.Tests.Outbound.Feedback;
 
 [Collection(nameof(SqliteFeedbackNode))]
 public sealed class SqliteReportTests(SqliteFeedbackNode node) : ReportSuite(node);
@@ -389,7 +391,7 @@ public abstract class ReportSuite(FeedbackNode node)
         var file = node.NewPath();
         Directory.CreateDirectory(Path.GetDirectoryName(file)!);
         await File.WriteAllTextAsync(file, report, Cancelled);
-        var schema = Path.Combine(AppContext.BaseDirectory, "Feedback", "dmarc-2.0.xsd");
+        var schema = Path.Combine(AppContext.BaseDirectory, "Outbound", "Feedback", "dmarc-2.0.xsd");
         using var check =
             System.Diagnostics.Process.Start("xmllint", ["--nonet", "--noout", "--quiet", "--schema", schema, file]);
         await check.WaitForExitAsync(Cancelled);

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Feedback;
+namespace MailCluster.Frontend.Tests.Outbound.Webhooks;
 
 internal sealed record ReceivedEvent(WebHeaderCollection Headers, string Body)
 {

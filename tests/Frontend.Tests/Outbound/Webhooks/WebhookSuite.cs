@@ -1,10 +1,11 @@
 using System.Text.Json;
 using MailCluster.Actors.Collections;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Storage.Stores;
-using MailCluster.Storage.Stores.Certificates;
+using MailCluster.Storage.Stores.Domains.Certificates;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Feedback;
+namespace MailCluster.Frontend.Tests.Outbound.Webhooks;
 
 [Collection(nameof(SqliteFeedbackNode))]
 public sealed class SqliteWebhookTests(SqliteFeedbackNode node) : WebhookSuite(node);

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Text.RegularExpressions;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using MailKit;
@@ -10,7 +10,7 @@ using MailKit.Security;
 using MimeKit;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Lifecycle;
+namespace MailCluster.Frontend.Tests.Terms.Lifecycle;
 
 public sealed class SqliteLifecycleNode() : LifecycleNode(isCluster: false);
 

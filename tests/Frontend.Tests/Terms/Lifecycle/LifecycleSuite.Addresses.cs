@@ -1,10 +1,11 @@
 using System.Net.Http.Json;
-using MailCluster.Admin.Directories;
+using MailCluster.Admin.Accounts.Ldap;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.Ldap;
+using MailCluster.Storage.Stores.Domains;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Lifecycle;
+namespace MailCluster.Frontend.Tests.Terms.Lifecycle;
 
 /// <summary>Tests which settings a new user inherits when the host or the tenant reuses an address.</summary>
 public abstract partial class LifecycleSuite

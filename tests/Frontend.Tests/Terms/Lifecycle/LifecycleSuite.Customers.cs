@@ -1,18 +1,18 @@
 using System.Net;
 using System.Text;
-using MailCluster.Admin.AppPasswords;
-using MailCluster.Admin.Discovery;
-using MailCluster.Admin.Onboarding;
+using MailCluster.Admin.Access.AppPasswords;
+using MailCluster.Admin.Access.Recovery;
+using MailCluster.Admin.Access.Tokens;
+using MailCluster.Admin.Accounts.Onboarding;
+using MailCluster.Admin.Accounts.Users;
+using MailCluster.Admin.Domains.ClientDiscovery;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Recovery;
-using MailCluster.Admin.Tokens;
-using MailCluster.Admin.Users;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sending;
 using MailCluster.Storage;
 using MailCluster.Storage.History;
-using MailCluster.Storage.References;
-using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts.References;
+using MailCluster.Storage.Stores.Terms;
 using MailKit;
 using MailKit.Net.Imap;
 using MailKit.Net.Pop3;
@@ -20,7 +20,7 @@ using MailKit.Net.Smtp;
 using MailKit.Security;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Lifecycle;
+namespace MailCluster.Frontend.Tests.Terms.Lifecycle;
 
 public abstract partial class LifecycleSuite
 {

@@ -1,15 +1,18 @@
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sieve;
 using MailCluster.Frontend.Tests.Cli;
+using MailCluster.Frontend.Wiring;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Filters;
+using MailCluster.Storage.Stores.Terms;
 using MailCluster.Testing.Dns;
 using MailKit.Net.Smtp;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Lifecycle;
+namespace MailCluster.Frontend.Tests.Terms.Lifecycle;
 
 public abstract partial class LifecycleSuite
 {

@@ -1,12 +1,12 @@
 using System.Diagnostics;
-using MailCluster.Admin.DomainClaims;
+using MailCluster.Admin.Domains.DomainClaims;
 using MailCluster.Admin.Operations;
 using MailKit;
 using MailKit.Net.Smtp;
 using MailKit.Security;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Lifecycle;
+namespace MailCluster.Frontend.Tests.Terms.Lifecycle;
 
 public abstract partial class LifecycleSuite
 {

@@ -1,8 +1,8 @@
 using System.Net;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Discovery;
-using MailCluster.Admin.Recovery;
-using MailCluster.Admin.Routing;
+using MailCluster.Admin.Access.Recovery;
+using MailCluster.Admin.Domains.ClientDiscovery;
+using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Remote.Routing;
 using MailCluster.Shared.Sending;
 using MailCluster.Testing;
@@ -11,7 +11,7 @@ using MailKit.Net.Smtp;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Lifecycle;
+namespace MailCluster.Frontend.Tests.Terms.Lifecycle;
 
 public abstract partial class LifecycleSuite
 {

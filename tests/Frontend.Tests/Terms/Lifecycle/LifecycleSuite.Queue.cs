@@ -3,7 +3,7 @@ using MailCluster.Testing.Dns;
 using MailKit.Net.Smtp;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Lifecycle;
+namespace MailCluster.Frontend.Tests.Terms.Lifecycle;
 
 public abstract partial class LifecycleSuite
 {

@@ -2,15 +2,15 @@ using System.Net;
 using System.Net.Http.Json;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Discovery;
+using MailCluster.Admin.Access.Recovery;
+using MailCluster.Admin.Domains.ClientDiscovery;
+using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Admin.Http;
-using MailCluster.Admin.Recovery;
-using MailCluster.Admin.Routing;
 using MailCluster.Frontend.Admin;
 using MailCluster.Integration.Support;
 using MailCluster.Remote.Routing;
+using MailCluster.Shared.Diagnosis.MessageTrace;
 using MailCluster.Shared.Sending;
-using MailCluster.Shared.Tracing;
 using MailCluster.Testing;
 using MailCluster.Testing.Dns;
 using MailKit.Net.Smtp;
@@ -19,7 +19,7 @@ using Microsoft.Extensions.DependencyInjection;
 using MimeKit;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Lifecycle;
+namespace MailCluster.Frontend.Tests.Terms.Lifecycle;
 
 public abstract partial class LifecycleSuite
 {

@@ -1,12 +1,12 @@
 using System.Net;
 using System.Text;
 using MailCluster.Actors.Storage;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Declarations;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Lifecycle;
+namespace MailCluster.Frontend.Tests.Terms.Lifecycle;
 
 public abstract partial class LifecycleSuite
 {

@@ -4,12 +4,12 @@ using System.Net.Sockets;
 using System.Text;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.AppPasswords;
-using MailCluster.Admin.Collections;
-using MailCluster.Admin.Exports;
+using MailCluster.Admin.Access.AppPasswords;
+using MailCluster.Admin.Accounts.Renames;
+using MailCluster.Admin.Calendars.Collections;
+using MailCluster.Admin.Migration.Exports;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Renames;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Shared.Accounts;
 using MailCluster.Testing.Dns;
 using MailKit;
@@ -20,7 +20,7 @@ using MailKit.Security;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Lifecycle;
+namespace MailCluster.Frontend.Tests.Terms.Lifecycle;
 
 public sealed class SqliteLifecycleTests(SqliteLifecycleNode node)
     : LifecycleSuite(node), IClassFixture<SqliteLifecycleNode>;

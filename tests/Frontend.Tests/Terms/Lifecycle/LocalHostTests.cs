@@ -1,10 +1,10 @@
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Frontend.Tests.Support;
 using MailCluster.Testing.Dns;
 using MailKit.Net.Smtp;
 using MailKit.Security;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Lifecycle;
+namespace MailCluster.Frontend.Tests.Terms.Lifecycle;
 
 /// <summary>A host that sends no remote mail.</summary>
 [Collection(nameof(SqliteNode))]

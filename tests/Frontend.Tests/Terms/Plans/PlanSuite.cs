@@ -1,9 +1,8 @@
 using MailCluster.Actors.Sending;
-using MailCluster.Frontend.Tests.Management;
-using MailCluster.Frontend.Tests.SingleSignOn;
+using MailCluster.Frontend.Tests.Access.SingleSignOn;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Plans;
+namespace MailCluster.Frontend.Tests.Terms.Plans;
 
 [Collection(nameof(SqliteSignOnNode))]
 public sealed class SqlitePlanTests(SqliteSignOnNode node) : PlanSuite(node);

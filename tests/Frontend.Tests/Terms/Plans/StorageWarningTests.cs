@@ -1,9 +1,9 @@
 using MailCluster.Actors.Jobs;
-using MailCluster.Admin.Usage;
-using MailCluster.Frontend.Tests.Management;
+using MailCluster.Admin.Terms.Usage;
+using MailCluster.Frontend.Tests.Support;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Plans;
+namespace MailCluster.Frontend.Tests.Terms.Plans;
 
 /// <summary>Outbound delivery is off, so remote mail stays in the queue.</summary>
 public sealed class StorageWarningTests(SqliteNode node) : IClassFixture<SqliteNode>

@@ -1,15 +1,15 @@
 using System.Text.Json.Nodes;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Usage;
-using MailCluster.Frontend.Tests.Feedback;
-using MailCluster.Frontend.Tests.Management;
-using MailCluster.Storage.Stores;
+using MailCluster.Admin.Terms.Usage;
+using MailCluster.Frontend.Tests.Outbound.Webhooks;
+using MailCluster.Frontend.Tests.Support;
+using MailCluster.Storage.Stores.Terms;
 using Xunit;
 
-namespace MailCluster.Frontend.Tests.Plans;
+namespace MailCluster.Frontend.Tests.Terms.Plans;
 
 public sealed class SqliteTenantUsageTests(SqliteFeedbackNode node)
     : TenantUsageSuite(node), IClassFixture<SqliteFeedbackNode>;

@@ -10,7 +10,7 @@ using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using Xunit;
 
-namespace MailCluster.Integration.SingleSignOn;
+namespace MailCluster.Integration.Access.SingleSignOn;
 
 /// <summary>Runs oidc-provider or Glewlwyd on loopback. Each has the client "console".</summary>
 internal sealed class ProviderServer : IDisposable
@@ -40,7 +40,7 @@ internal sealed class ProviderServer : IDisposable
 
         string modules = Tool.RequireFolder("oidc-provider-9.16.1");
         int port = FreePort.Reserve();
-        string script = Path.Combine(Programs.Root, "tests/Integration/SingleSignOn/provider.mjs");
+        string script = Path.Combine(Programs.Root, "tests/Integration/Access/SingleSignOn/provider.mjs");
         return new("node", [script, modules, $"{port}", redirectUri], port, "");
     }
 

@@ -4,7 +4,7 @@ using MailCluster.Integration.WebConsole;
 using PuppeteerSharp;
 using Xunit;
 
-namespace MailCluster.Integration.SingleSignOn;
+namespace MailCluster.Integration.Access.SingleSignOn;
 
 /// <summary>Real clients log in through real providers.</summary>
 [Trait("Group", "sso")]

@@ -3,7 +3,7 @@ using MailCluster.Integration.Support;
 using MailCluster.Integration.WebConsole;
 using Xunit;
 
-namespace MailCluster.Integration.SingleSignOn;
+namespace MailCluster.Integration.Access.SingleSignOn;
 
 /// <summary>A node whose tenant example.test logs in at oidc-provider.</summary>
 public sealed class SignOnSite : IDisposable

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Xunit;
 
-namespace MailCluster.Integration.Directories;
+namespace MailCluster.Integration.Accounts.Ldap;
 
 [Trait("Group", "directories")]
 public sealed class ActiveDirectoryTests(DirectoryNode node) : IClassFixture<DirectoryNode>

@@ -2,7 +2,7 @@ using MailCluster.Integration.Support;
 using MailCluster.Testing.Dns;
 using Xunit;
 
-namespace MailCluster.Integration.Directories;
+namespace MailCluster.Integration.Accounts.Ldap;
 
 [Trait("Group", "directories")]
 [Collection(nameof(Serial))]

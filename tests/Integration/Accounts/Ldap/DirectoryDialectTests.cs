@@ -3,9 +3,9 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using MailCluster.Integration.Support;
 using Xunit;
-using static MailCluster.Integration.Directories.ScriptedDirectory;
+using static MailCluster.Integration.Accounts.Ldap.ScriptedDirectory;
 
-namespace MailCluster.Integration.Directories;
+namespace MailCluster.Integration.Accounts.Ldap;
 
 /// <summary>Tests the attributes and limits of Exchange, FreeIPA, Authentik and other servers.</summary>
 [Trait("Group", "directories")]

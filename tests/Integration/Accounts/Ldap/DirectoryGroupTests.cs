@@ -1,7 +1,7 @@
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Directories;
+namespace MailCluster.Integration.Accounts.Ldap;
 
 [Trait("Group", "directories")]
 public sealed class DirectoryGroupTests(DirectoryNode node) : IClassFixture<DirectoryNode>

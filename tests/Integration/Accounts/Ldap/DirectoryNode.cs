@@ -9,7 +9,7 @@ using MailCluster.Integration.Support;
 using MailCluster.Testing.Dns;
 using Xunit;
 
-namespace MailCluster.Integration.Directories;
+namespace MailCluster.Integration.Accounts.Ldap;
 
 /// <summary>A node whose tenants may use directories on 127.0.0.1, with its own DNS server and CA.</summary>
 public class DirectoryNode : IAsyncDisposable

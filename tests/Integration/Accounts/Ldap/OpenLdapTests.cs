@@ -6,7 +6,7 @@ using MailCluster.Integration.WebConsole;
 using MailCluster.Testing;
 using Xunit;
 
-namespace MailCluster.Integration.Directories;
+namespace MailCluster.Integration.Accounts.Ldap;
 
 [Trait("Group", "directories")]
 public sealed partial class OpenLdapTests(DirectoryNode node) : IClassFixture<DirectoryNode>

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Directories;
+namespace MailCluster.Integration.Accounts.Ldap;
 
 /// <summary>
 /// Samba as the domain controller of smith.test, in a network namespace of its own, because its ports are fixed.

@@ -7,7 +7,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 
-namespace MailCluster.Integration.Directories;
+namespace MailCluster.Integration.Accounts.Ldap;
 
 /// <summary>
 /// An LDAPS server for what real servers do not do on request. It accepts every bind, even one without a password.

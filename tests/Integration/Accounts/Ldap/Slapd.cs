@@ -3,7 +3,7 @@ using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using Xunit;
 
-namespace MailCluster.Integration.Directories;
+namespace MailCluster.Integration.Accounts.Ldap;
 
 /// <summary>OpenLDAP on loopback, for dc=NAME,dc=test. A search without paging fails after 500 entries.</summary>
 internal sealed class Slapd : IDisposable

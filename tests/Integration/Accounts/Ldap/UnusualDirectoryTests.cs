@@ -2,9 +2,9 @@ using System.Text.Json;
 using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using Xunit;
-using static MailCluster.Integration.Directories.ScriptedDirectory;
+using static MailCluster.Integration.Accounts.Ldap.ScriptedDirectory;
 
-namespace MailCluster.Integration.Directories;
+namespace MailCluster.Integration.Accounts.Ldap;
 
 /// <summary>A node with a short timeout, for the tests of servers that do not answer.</summary>
 public sealed class ImpatientDirectoryNode() : DirectoryNode(loginCacheTime: "00:00:00", timeout: "00:00:05");

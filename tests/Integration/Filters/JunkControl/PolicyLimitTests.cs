@@ -8,7 +8,7 @@ using MailCluster.NodeHost;
 using MailCluster.Testing.Dns;
 using Xunit;
 
-namespace MailCluster.Integration.Policy;
+namespace MailCluster.Integration.Filters.JunkControl;
 
 /// <summary>Tests relay loops, TLS to relay hosts, silent DNS lists, a full greylist and wrong settings.</summary>
 [Trait("Group", "policy")]

@@ -8,7 +8,7 @@ using MailCluster.Testing;
 using MailCluster.Testing.Dns;
 using Xunit;
 
-namespace MailCluster.Integration.Policy;
+namespace MailCluster.Integration.Filters.JunkControl;
 
 /// <summary>
 /// One node on SQLite, or two on PostgreSQL, with DNS lists and greylisting. Clients name their address in a PROXY

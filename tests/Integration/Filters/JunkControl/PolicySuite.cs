@@ -7,9 +7,9 @@ using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using MailCluster.Testing.Dns;
 using Xunit;
-using static MailCluster.Integration.Policy.PolicySite;
+using static MailCluster.Integration.Filters.JunkControl.PolicySite;
 
-namespace MailCluster.Integration.Policy;
+namespace MailCluster.Integration.Filters.JunkControl;
 
 public sealed class SingleNodePolicyTests(SingleNodeSite site) : PolicySuite(site), IClassFixture<SingleNodeSite>;
 

@@ -7,7 +7,7 @@ using MailKit.Net.Imap;
 using PuppeteerSharp;
 using Xunit;
 
-namespace MailCluster.Integration.Sieve;
+namespace MailCluster.Integration.Filters.Sieve;
 
 /// <summary>A node with a ManageSieve listener. Each test uses a user of its own.</summary>
 public sealed class ManageSieveNode : IDisposable

@@ -4,7 +4,7 @@ using MailKit;
 using MailKit.Net.Imap;
 using Xunit;
 
-namespace MailCluster.Integration.Sieve;
+namespace MailCluster.Integration.Filters.Sieve;
 
 /// <summary>The actions of scripts happen exactly once while nodes are killed (invariant I2).</summary>
 [Collection(nameof(Alone))]

@@ -3,7 +3,7 @@ using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using Xunit;
 
-namespace MailCluster.Integration.Sieve;
+namespace MailCluster.Integration.Filters.Sieve;
 
 /// <summary>Scripts that send mail to remote servers, and scripts that come from Dovecot.</summary>
 [Trait("Group", "sieve")]

@@ -3,11 +3,12 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Jmap;
+using MailCluster.Integration.Mailboxes.ObjectStorage;
 using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ColdMail;
 
 /// <summary>Tests that the parsed headers and the full-text index of old mail expire, unnoticed by clients.</summary>
 [Trait("Group", "objects")]

@@ -1,9 +1,10 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using MailCluster.Integration.Mailboxes.ObjectStorage;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ColdMail;
 
 /// <summary>Tests packs in a real S3 server that accepts connections and does not answer.</summary>
 [Trait("Group", "objects")]

@@ -5,7 +5,7 @@ using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ColdMail;
 
 /// <summary>The messages of a missing or damaged pack appear as notices, and return when it is put back.</summary>
 [Trait("Group", "objects")]

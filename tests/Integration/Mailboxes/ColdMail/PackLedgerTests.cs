@@ -1,8 +1,9 @@
 using System.Text.Json;
+using MailCluster.Integration.Mailboxes.ObjectStorage;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ColdMail;
 
 /// <summary>Invariants I1 and I2 hold in a cluster that packs mail while one of its nodes is killed.</summary>
 [Collection(nameof(Alone))]

@@ -2,11 +2,12 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
+using MailCluster.Integration.Mailboxes.ObjectStorage;
 using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ColdMail;
 
 /// <summary>While the object store is down, packed mail gives temporary errors, and everything else works.</summary>
 [Trait("Group", "objects")]

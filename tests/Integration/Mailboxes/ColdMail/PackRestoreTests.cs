@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ColdMail;
 
 /// <summary>A backup of the database finds its packs in the object store.</summary>
 [Trait("Group", "objects")]

@@ -1,7 +1,8 @@
+using MailCluster.Integration.Mailboxes.ObjectStorage;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ColdMail;
 
 [Trait("Group", "objects")]
 public sealed class PackStatusTests

@@ -1,9 +1,9 @@
+using MailCluster.Integration.Maintenance.Upgrades;
 using MailCluster.Integration.Support;
-using MailCluster.Integration.Upgrades;
 using MailCluster.Storage.Upgrades;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ColdMail;
 
 /// <summary>The previous release reads packs, so packing goes on during an upgrade (I17).</summary>
 [Trait("Group", "upgrades")]

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ColdMail;
 
 /// <summary>The classifier reads the messages that users have just moved to Junk, and those may be packed.</summary>
 [Trait("Group", "objects")]

@@ -1,8 +1,9 @@
 using System.Text;
+using MailCluster.Integration.Mailboxes.ObjectStorage;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ColdMail;
 
 /// <summary>Messages for the tests of packs. Each character stands for one byte.</summary>
 internal static class PackedMail

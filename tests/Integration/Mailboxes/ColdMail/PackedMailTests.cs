@@ -1,8 +1,9 @@
 using System.Text.Json;
+using MailCluster.Integration.Mailboxes.ObjectStorage;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ColdMail;
 
 /// <summary>Sharing, exports and the maintenance of the store work with packed mail.</summary>
 [Trait("Group", "objects")]

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using MailCluster.Actors.Jobs;
+using MailCluster.Integration.Mailboxes.ObjectStorage;
 using MailCluster.Integration.Support;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Testing;
@@ -10,7 +11,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ColdMail;
 
 /// <summary>A single node that packs mail after a second, into a directory, and has no disk cache.</summary>
 internal sealed class PackingNode : IDisposable

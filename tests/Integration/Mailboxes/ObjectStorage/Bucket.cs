@@ -6,7 +6,7 @@ using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ObjectStorage;
 
 /// <summary>A bucket on its own S3 server, and the master key of the nodes that use it.</summary>
 internal sealed class Bucket : IDisposable

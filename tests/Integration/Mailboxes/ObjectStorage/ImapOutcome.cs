@@ -1,7 +1,7 @@
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ObjectStorage;
 
 /// <summary>The responses to an IMAP command that may fail.</summary>
 /// <param name="Status">The tagged line.</param>

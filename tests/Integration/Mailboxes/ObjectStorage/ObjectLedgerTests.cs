@@ -2,7 +2,7 @@ using System.Text.Json;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ObjectStorage;
 
 /// <summary>Invariants I1 and I2 hold in a cluster whose S3 server and one of whose nodes are killed.</summary>
 [Collection(nameof(Alone))]

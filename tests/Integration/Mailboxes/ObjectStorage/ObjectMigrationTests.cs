@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ObjectStorage;
 
 /// <summary>Moves the mail that the previous release has stored to an S3 server and back, under load.</summary>
 [Collection(nameof(Serial))]

@@ -2,7 +2,7 @@ using System.Text;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ObjectStorage;
 
 /// <summary>Tests a single node whose large bodies are in a real S3 server.</summary>
 [Trait("Group", "objects")]

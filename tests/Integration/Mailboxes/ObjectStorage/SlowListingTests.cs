@@ -6,7 +6,7 @@ using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Objects;
+namespace MailCluster.Integration.Mailboxes.ObjectStorage;
 
 /// <summary>Only the real program completes socket reads inline, so this test cannot run in process.</summary>
 [Trait("Group", "objects")]

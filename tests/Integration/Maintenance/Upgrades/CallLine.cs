@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace MailCluster.Integration.Upgrades;
+namespace MailCluster.Integration.Maintenance.Upgrades;
 
 /// <summary>A call of the recorded script, which is written as "[await ]KIND: TEXT[ => FILTER]".</summary>
 internal sealed partial record CallLine(bool IsAwaited, string Kind, string Text, Regex? Filter)

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 using MailCluster.Integration.Support;
 using MailCluster.Testing.Recorded;
 
-namespace MailCluster.Integration.Upgrades;
+namespace MailCluster.Integration.Maintenance.Upgrades;
 
 /// <summary>Plays the calls of the recorded script on a node. tests/Recorded/README.md lists their kinds.</summary>
 internal sealed partial class CallPlayer

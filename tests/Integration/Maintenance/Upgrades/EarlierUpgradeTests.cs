@@ -3,7 +3,7 @@ using MailCluster.Integration.Support;
 using MailCluster.Testing;
 using Xunit;
 
-namespace MailCluster.Integration.Upgrades;
+namespace MailCluster.Integration.Maintenance.Upgrades;
 
 /// <summary>The first start on a store whose upgrade from 0.8.0 to 0.9.0 was never finished.</summary>
 [Collection(nameof(Serial))]

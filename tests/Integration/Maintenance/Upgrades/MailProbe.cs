@@ -1,7 +1,7 @@
 using System.Globalization;
 using MailCluster.Integration.Support;
 
-namespace MailCluster.Integration.Upgrades;
+namespace MailCluster.Integration.Maintenance.Upgrades;
 
 /// <summary>Observes the effects of the recorded script's calls as other mail servers and mail clients do.</summary>
 internal static class MailProbe

@@ -6,7 +6,7 @@ using MailCluster.Testing.Recorded;
 using Xunit;
 using Terminal = MailCluster.Admin.Commands.Terminal;
 
-namespace MailCluster.Integration.Upgrades;
+namespace MailCluster.Integration.Maintenance.Upgrades;
 
 /// <summary>Replays the script in tests/Recorded/calls, and compares it with the results of each release.</summary>
 [Trait("Group", "upgrades")]

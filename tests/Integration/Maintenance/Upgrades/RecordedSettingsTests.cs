@@ -6,7 +6,7 @@ using MailCluster.Frontend.Upgrades;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Upgrades;
+namespace MailCluster.Integration.Maintenance.Upgrades;
 
 /// <summary>
 /// Compares the settings that "upgrade check" knows of the previous release with that release's own description.

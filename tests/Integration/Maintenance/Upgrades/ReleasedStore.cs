@@ -4,7 +4,7 @@ using MailCluster.Testing;
 using Npgsql;
 using Xunit;
 
-namespace MailCluster.Integration.Upgrades;
+namespace MailCluster.Integration.Maintenance.Upgrades;
 
 /// <summary>A copy of a store from the folder Stored, with the settings of a node that opens it.</summary>
 internal sealed class ReleasedStore : IDisposable

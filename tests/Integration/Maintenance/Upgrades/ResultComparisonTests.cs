@@ -1,7 +1,7 @@
 using MailCluster.Testing.Recorded;
 using Xunit;
 
-namespace MailCluster.Integration.Upgrades;
+namespace MailCluster.Integration.Maintenance.Upgrades;
 
 /// <summary>Shows that the comparison with recorded results finds breaks, and that no allowance hides one.</summary>
 [Trait("Group", "upgrades")]

@@ -1,13 +1,12 @@
 using System.Net;
 using System.Text;
 using MailCluster.Integration.Support;
-using MailCluster.Integration.Upgrades;
 using MailCluster.Storage.Postgres;
 using Microsoft.Extensions.Logging.Abstractions;
 using Npgsql;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Maintenance.Upgrades;
 
 /// <summary>Invariant I17, with the real program of 0.9.0. It needs the history of the repository.</summary>
 [Collection(nameof(Alone))]

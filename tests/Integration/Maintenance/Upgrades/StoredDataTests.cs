@@ -6,7 +6,7 @@ using MailCluster.Testing;
 using Npgsql;
 using Xunit;
 
-namespace MailCluster.Integration;
+namespace MailCluster.Integration.Maintenance.Upgrades;
 
 /// <summary>
 /// Opens the stores in Stored, which make.py created with released versions. Every message, unique-id, password, alias,

@@ -7,7 +7,7 @@ using MailCluster.Frontend.Upgrades;
 using MailCluster.Integration.Support;
 using Xunit;
 
-namespace MailCluster.Integration.Upgrades;
+namespace MailCluster.Integration.Maintenance.Upgrades;
 
 /// <summary>The steps before and after the first start of this version, on the stores of released versions.</summary>
 [Trait("Group", "upgrades")]

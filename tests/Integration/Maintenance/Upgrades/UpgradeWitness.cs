@@ -6,7 +6,7 @@ using MailCluster.Storage.Upgrades;
 using MailCluster.Testing;
 using Xunit;
 
-namespace MailCluster.Integration.Upgrades;
+namespace MailCluster.Integration.Maintenance.Upgrades;
 
 /// <summary>
 /// Writes through each version in turn, and checks that ids, settings and kept mail are as the others left them.

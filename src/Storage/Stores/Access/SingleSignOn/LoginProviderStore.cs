@@ -3,8 +3,9 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Storage.Stores.SingleSignOn;
+namespace MailCluster.Storage.Stores.Access.SingleSignOn;
 
 /// <summary>Stores the login providers. Their client secrets are encrypted with the data key.</summary>
 internal sealed class LoginProviderStore(ISqlEngine engine, SecretProtector secrets)

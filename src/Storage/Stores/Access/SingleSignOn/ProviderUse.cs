@@ -3,7 +3,7 @@ using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 
-namespace MailCluster.Storage.Stores.SingleSignOn;
+namespace MailCluster.Storage.Stores.Access.SingleSignOn;
 
 /// <summary>
 /// Knows without I/O whether the host has any login provider. It is read at startup, and after each notice that

@@ -1,8 +1,9 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
 using MailCluster.Shared.Scim;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores.SingleSignOn;
+namespace MailCluster.Storage.Stores.Access.SingleSignOn;
 
 /// <summary>Selects the users or the groups of a tenant.</summary>
 /// <param name="Terms">All must hold. The SQL has "?" in place of the value, and is never a client's text.</param>

@@ -2,9 +2,12 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Scim;
-using MailCluster.Storage.Renames;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Accounts.Ldap;
+using MailCluster.Storage.Stores.Accounts.Renames;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores.SingleSignOn;
+namespace MailCluster.Storage.Stores.Access.SingleSignOn;
 
 internal enum ScimOutcome
 {

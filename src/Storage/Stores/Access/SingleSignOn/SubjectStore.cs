@@ -2,8 +2,9 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Storage.Stores.SingleSignOn;
+namespace MailCluster.Storage.Stores.Access.SingleSignOn;
 
 /// <summary>A user or an administrator who can be linked to a person at a login provider.</summary>
 /// <param name="Domain">The domain of a user, or null for an administrator.</param>

@@ -2,11 +2,12 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.References;
-using MailCluster.Storage.Renames;
+using MailCluster.Storage.Stores.Accounts.References;
+using MailCluster.Storage.Stores.Accounts.Renames;
 using MailCluster.Storage.Stores.Sharing;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts.Ldap;
 
 /// <summary>
 /// Reads a tenant's users and aliases for a sync, and writes its steps. Both happen in short transactions, so that mail

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
-using MailCluster.Storage.References;
+using MailCluster.Storage.Stores.Accounts.References;
 using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts.Ldap;
 
 /// <summary>An address in one of a tenant's domains. Equality ignores the case of the local part.</summary>
 internal sealed record HostedAddress(DomainRecord Domain, string LocalPart)

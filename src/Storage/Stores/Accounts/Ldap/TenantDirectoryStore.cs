@@ -4,7 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Accounts.Ldap;
 
 /// <param name="Settings">JSON.</param>
 /// <param name="BindPassword">Encrypted with the master key.</param>

@@ -1,8 +1,9 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 internal enum ChangeKind
 {

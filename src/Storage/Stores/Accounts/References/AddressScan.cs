@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Collections.Immutable;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>
 /// Searches one tenant for the addresses of a change. A holder is the user or alias whose row names an address.

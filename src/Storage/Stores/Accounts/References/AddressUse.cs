@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>A place where a feature names an address or a domain, or depends on the domain's tenant.</summary>
 /// <param name="Find">Reports what a change concerns. It only reads, and runs outside the change's transaction.</param>

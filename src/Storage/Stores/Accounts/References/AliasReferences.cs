@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>The targets of aliases and of forwarding, which is an alias with a user's name.</summary>
 internal static class AliasReferences

@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>The user who gets a tenant's archive copies.</summary>
 internal static class ArchiveReferences

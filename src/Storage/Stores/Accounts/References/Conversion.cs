@@ -1,6 +1,6 @@
 using MailCluster.Actors.Storage;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>Says that accounts of one domain become shared mailboxes, or users.</summary>
 /// <param name="Accounts">The local parts by the ids.</param>

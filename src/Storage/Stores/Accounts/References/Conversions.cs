@@ -1,6 +1,6 @@
 using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>
 /// The rules for a mailbox that becomes shared, or a user's. The ways to log in end. Other things that give mail or

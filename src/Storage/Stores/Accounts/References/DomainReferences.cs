@@ -1,6 +1,8 @@
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores.Outbound;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>The settings that depend on the name or on the tenant of a domain.</summary>
 internal static class DomainReferences

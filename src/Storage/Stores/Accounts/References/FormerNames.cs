@@ -3,7 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>An ASCII name that a domain had under its present tenant, and when.</summary>
 internal sealed record NamePeriod(DomainId Domain, string Name, DateTimeOffset Since, DateTimeOffset Ended);

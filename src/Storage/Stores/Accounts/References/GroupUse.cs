@@ -1,6 +1,6 @@
 using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 internal enum GroupEvent
 {

@@ -1,6 +1,6 @@
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>A table whose key is an owner and one folded address or domain: sender lists and send-as grants.</summary>
 /// <param name="owner">The column with the id of a user, or "tenant".</param>

@@ -2,7 +2,7 @@ using System.Globalization;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>
 /// The sender, user, forwarding alias and origin of queued outbound mail. Mail of an address that does not exist would

@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>
 /// The recovery addresses that are a colleague's. They follow a rename. Nothing else needs to change them, because an

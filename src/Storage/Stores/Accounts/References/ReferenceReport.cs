@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>A kind of reference, and what a change does to it.</summary>
 /// <param name="Kind">The word for it in the API.</param>

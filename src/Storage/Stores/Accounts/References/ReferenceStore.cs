@@ -1,9 +1,10 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Stores.Accounts.Ldap;
 using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>Runs what every feature has declared for a change of addresses, groups or mailboxes.</summary>
 internal sealed class ReferenceStore(ISqlEngine engine, RuleRewriter? rules = null)

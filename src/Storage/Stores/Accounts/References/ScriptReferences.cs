@@ -3,7 +3,7 @@ using MailCluster.Actors.Sieve;
 using MailCluster.Shared;
 using MailCluster.Shared.Sieve;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>The addresses in Sieve scripts. Only the rules of the console's editor are ever rewritten.</summary>
 internal static class ScriptReferences

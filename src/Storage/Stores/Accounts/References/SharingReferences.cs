@@ -1,6 +1,6 @@
 using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>
 /// Groups and grants name users by id, so a rename does not concern them. A move deletes those that would cross

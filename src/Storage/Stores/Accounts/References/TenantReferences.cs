@@ -1,7 +1,7 @@
 using MailCluster.Shared;
 using MailCluster.Storage.Declarations;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>Names the features that a tenant uses, when the tenant is removed or a domain leaves it.</summary>
 internal static class TenantReferences

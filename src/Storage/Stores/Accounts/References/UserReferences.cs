@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>The addresses in data that people or their programs own, which a change names but never rewrites.</summary>
 internal static class UserReferences

@@ -1,6 +1,6 @@
 using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Storage.References;
+namespace MailCluster.Storage.Stores.Accounts.References;
 
 /// <summary>Something besides the password that lets a person use an account, or read its mail.</summary>
 /// <param name="Kind">The API returns it, so it must not change.</param>

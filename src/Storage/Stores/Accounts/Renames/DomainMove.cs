@@ -1,8 +1,11 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
-using MailCluster.Storage.References;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts.References;
+using MailCluster.Storage.Stores.Migration;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Renames;
+namespace MailCluster.Storage.Stores.Accounts.Renames;
 
 /// <summary>
 /// Moves a domain to another tenant. Moving an account locks its mailbox, so the accounts of a large domain go first,

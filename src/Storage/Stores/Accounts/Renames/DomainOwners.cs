@@ -1,8 +1,8 @@
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.References;
+using MailCluster.Storage.Stores.Accounts.References;
 
-namespace MailCluster.Storage.Renames;
+namespace MailCluster.Storage.Stores.Accounts.Renames;
 
 /// <summary>Says when a tenant had which domain names. Other records under these names belong to others.</summary>
 /// <param name="periods">The present and the former names of its domains, by their ASCII form.</param>

@@ -3,9 +3,11 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.References;
+using MailCluster.Storage.Stores.Accounts.References;
+using MailCluster.Storage.Stores.Migration;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Renames;
+namespace MailCluster.Storage.Stores.Accounts.Renames;
 
 /// <summary>
 /// Renames users, domains and tenants, each in one transaction. Ids stay the same, so no mailbox is touched.

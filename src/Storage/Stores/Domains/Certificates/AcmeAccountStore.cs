@@ -1,4 +1,4 @@
-namespace MailCluster.Storage.Stores.Certificates;
+namespace MailCluster.Storage.Stores.Domains.Certificates;
 
 /// <summary>The CA and the rate at which it accepts orders.</summary>
 internal sealed record AcmeAuthority(string Directory, int OrdersMax, TimeSpan Window);

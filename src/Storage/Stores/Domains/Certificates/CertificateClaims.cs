@@ -1,9 +1,8 @@
 using System.Text.Json;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Webhooks;
-using MailCluster.Storage.Stores.Webhooks;
+using MailCluster.Storage.Stores.Outbound.Webhooks;
 
-namespace MailCluster.Storage.Stores.Certificates;
+namespace MailCluster.Storage.Stores.Domains.Certificates;
 
 /// <summary>
 /// Lets one node at a time work on a certificate. A claim expires unless it is extended, so another node resumes the

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace MailCluster.Storage.Stores.Certificates;
+namespace MailCluster.Storage.Stores.Domains.Certificates;
 
 /// <summary>Identifies the certificate of a hosted domain or of one of the host's own names.</summary>
 /// <param name="Domain">The id of the domain, or 0 for a name of the host.</param>

@@ -3,7 +3,7 @@ using System.Text.Json;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores.Certificates;
+namespace MailCluster.Storage.Stores.Domains.Certificates;
 
 /// <summary>Selects certificates for a list.</summary>
 /// <param name="Tenant">Null selects all tenants and the host's names.</param>

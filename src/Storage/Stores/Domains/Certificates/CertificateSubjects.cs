@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Storage.Stores.Certificates;
+namespace MailCluster.Storage.Stores.Domains.Certificates;
 
 /// <summary>Keeps one row in "certificate" for each hosted domain and each name of the host.</summary>
 internal sealed class CertificateSubjects(ISqlEngine engine)

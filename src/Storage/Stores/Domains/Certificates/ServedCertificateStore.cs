@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace MailCluster.Storage.Stores.Certificates;
+namespace MailCluster.Storage.Stores.Domains.Certificates;
 
 /// <summary>A certificate without its chain and key.</summary>
 /// <param name="Version">Identifies the certificate. A later one has a higher version.</param>

@@ -5,7 +5,7 @@ using System.Text;
 using MailCluster.Shared;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Storage.Stores.Learning;
+namespace MailCluster.Storage.Stores.Filters.Learning;
 
 /// <summary>Stores hashes of the addresses that each user has written to, and reads the user's contacts.</summary>
 internal sealed class CorrespondentStore(ISqlEngine engine)

@@ -1,7 +1,7 @@
 using MailCluster.Shared;
 using MailCluster.Shared.Learning;
 
-namespace MailCluster.Storage.Stores.Learning;
+namespace MailCluster.Storage.Stores.Filters.Learning;
 
 /// <summary>Counts each tenant's filed and rescued mail, for this week and the two before it.</summary>
 internal sealed class FilingStore(ISqlEngine engine, TimeProvider time)

@@ -2,7 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Learning;
 
-namespace MailCluster.Storage.Stores.Learning;
+namespace MailCluster.Storage.Stores.Filters.Learning;
 
 /// <param name="Seed">The key of the features' hashes. It never changes.</param>
 /// <param name="Lessons">The <see cref="LessonCounts.Identity"/> of what the model was built from.</param>

@@ -1,7 +1,7 @@
 using MailCluster.Shared;
 using MailCluster.Shared.Learning;
 
-namespace MailCluster.Storage.Stores.Learning;
+namespace MailCluster.Storage.Stores.Filters.Learning;
 
 /// <summary>
 /// Finds mail that users have read and kept, and confirms lessons by what has become of their messages. A new lesson

@@ -4,7 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Learning;
 
-namespace MailCluster.Storage.Stores.Learning;
+namespace MailCluster.Storage.Stores.Filters.Learning;
 
 internal sealed record Lesson(long Id, BodyId Body, long Octets, LessonKind Kind, long At, JunkReader Teacher)
 {

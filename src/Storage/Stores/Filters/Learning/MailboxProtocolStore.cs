@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Stores.Learning;
+namespace MailCluster.Storage.Stores.Filters.Learning;
 
 /// <param name="Protocol">"imap", "pop3" or <see cref="MailboxProtocolStore.ImapOff"/>.</param>
 internal readonly record struct ProtocolUse(MailboxId Mailbox, string Protocol, DateTimeOffset At);

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Shared;
 using MailCluster.Shared.Learning;
 
-namespace MailCluster.Storage.Stores.Learning;
+namespace MailCluster.Storage.Stores.Filters.Learning;
 
 /// <param name="Unread">Set for a lesson whose sender has not been read yet, so it may be about another one.</param>
 internal readonly record struct SenderVerdict(

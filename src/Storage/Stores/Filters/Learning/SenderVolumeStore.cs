@@ -1,6 +1,6 @@
 using MailCluster.Shared.Learning;
 
-namespace MailCluster.Storage.Stores.Learning;
+namespace MailCluster.Storage.Stores.Filters.Learning;
 
 /// <summary>Counts the delivered mail of proved senders, in this period of 30 days and the two before it.</summary>
 internal sealed class SenderVolumeStore(ISqlEngine engine, TimeProvider time)

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores.Learning;
+namespace MailCluster.Storage.Stores.Filters.Learning;
 
 /// <summary>The hashes of a sent message's Message-ID, of one recipient domain, and of the envelope sender.</summary>
 internal readonly record struct SentMessage(MailboxId User, long Message, long Domain, long Sender)

@@ -1,8 +1,9 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.ManageSieve;
 using MailCluster.Shared.Sasl;
+using MailCluster.Storage.Stores.Access;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Filters.Sieve;
 
 /// <summary>Records changes by ManageSieve and JMAP in the audit log, under the same actions as the API.</summary>
 internal static class ScriptAudit

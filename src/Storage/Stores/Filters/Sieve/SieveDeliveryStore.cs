@@ -2,7 +2,7 @@ using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Filters.Sieve;
 
 internal sealed class SieveDeliveryStore(ISqlEngine engine) : ISieveDeliveryStore
 {

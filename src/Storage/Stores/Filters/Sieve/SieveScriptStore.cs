@@ -3,7 +3,7 @@ using MailCluster.Actors.Sieve;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Sieve;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Filters.Sieve;
 
 internal sealed class SieveScriptStore(ISqlEngine engine, TimeProvider time) : ISieveScripts
 {

@@ -1,10 +1,12 @@
 using System.Globalization;
+using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Actors.Sharing;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Emails;
 using MailCluster.Storage.History;
+using MailCluster.Storage.Stores.Sharing;
 
-namespace MailCluster.Storage.Stores.Sharing;
+namespace MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 /// <summary>The parts of a <see cref="CombinedLookup"/> that read an <see cref="AccountSnapshot"/>.</summary>
 internal sealed class AccountHeadLookup(AccountId reader, MailboxId owner)

@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
-using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Emails;
 
-namespace MailCluster.Storage.Stores.Sharing;
+namespace MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 /// <remarks>
 /// Most mailboxes are small, so a planner would gladly read all rows of one. Each query is therefore left with few

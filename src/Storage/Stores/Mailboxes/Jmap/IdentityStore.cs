@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores.Jmap;
+namespace MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 /// <param name="Name">Equals the address, unless the user has added the identity.</param>
 /// <param name="Address">

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores.Jmap;
+namespace MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 internal sealed record JournalRow(string State, string Digests, string Changes);
 

@@ -3,7 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Storage.Secrets;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 /// <param name="Content">The subscription as JSON. It is sealed in the database.</param>
 /// <param name="Pushed">Describes the states that the subscriber was last sent.</param>

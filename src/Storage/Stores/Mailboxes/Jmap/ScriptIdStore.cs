@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores.Jmap;
+namespace MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 internal sealed record IdentifiedScript(string Id, string Name, bool IsActive, byte[] Content);
 

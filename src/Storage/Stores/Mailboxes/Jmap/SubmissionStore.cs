@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
 
-namespace MailCluster.Storage.Stores.Jmap;
+namespace MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 /// <summary>Stores the records of JMAP submissions as JSON. The mail does not depend on them.</summary>
 internal sealed class SubmissionStore(ISqlEngine engine)

@@ -1,6 +1,7 @@
 using MailCluster.Shared;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Mailboxes.Jmap;
 
 /// <summary>
 /// Records who has uploaded a body through JMAP (RFC 8620 §6). A row is not a reference for the sweeper. Instead, the

@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using MailCluster.Storage.Declarations;
 
-namespace MailCluster.Storage.Transfers;
+namespace MailCluster.Storage.Stores.Migration.Settings;
 
 /// <summary>A declared table whose rows are copied column by column.</summary>
 internal sealed class CopiedTable(string feature, DeclaredTable table)

@@ -2,9 +2,10 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Stores.Terms;
 using static System.FormattableString;
 
-namespace MailCluster.Storage.Transfers;
+namespace MailCluster.Storage.Stores.Migration.Settings;
 
 /// <summary>
 /// Decides which of an export's missing values an import may add. A value can be missing because somebody has removed

@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Storage.Transfers;
+namespace MailCluster.Storage.Stores.Migration.Settings;
 
 /// <summary>
 /// Stores the facts that <see cref="ImportGate"/> records for one tenant, in the transaction of the import. Owners and

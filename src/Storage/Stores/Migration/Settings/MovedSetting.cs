@@ -3,7 +3,7 @@ using System.Text;
 using MailCluster.Storage.Declarations;
 using static System.FormattableString;
 
-namespace MailCluster.Storage.Transfers;
+namespace MailCluster.Storage.Stores.Migration.Settings;
 
 /// <summary>The smallest value that a move between clusters compares and replaces, such as an alias.</summary>
 /// <param name="Key">Tells the table's values apart. It has one line for each part, and never a secret.</param>

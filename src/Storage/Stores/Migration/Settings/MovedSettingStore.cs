@@ -2,7 +2,7 @@ using MailCluster.Shared;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
 
-namespace MailCluster.Storage.Transfers;
+namespace MailCluster.Storage.Stores.Migration.Settings;
 
 /// <summary>Reads and replaces the declared settings of one owner, for a move between clusters.</summary>
 internal sealed class MovedSettingStore(ISqlEngine engine, SecretProtector secrets)

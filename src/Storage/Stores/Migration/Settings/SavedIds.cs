@@ -2,8 +2,9 @@ using System.Globalization;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Declarations;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Storage.Transfers;
+namespace MailCluster.Storage.Stores.Migration.Settings;
 
 /// <summary>Gives an imported, moved or restored user or tenant its permanent id, unless another one has it.</summary>
 internal static class SavedIds

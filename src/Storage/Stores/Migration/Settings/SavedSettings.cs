@@ -3,7 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
 
-namespace MailCluster.Storage.Transfers;
+namespace MailCluster.Storage.Stores.Migration.Settings;
 
 /// <summary>The copied rows of one user, domain or tenant, by the name of their table.</summary>
 internal sealed class SavedSettings : Dictionary<string, List<SavedRow>>

@@ -1,7 +1,7 @@
 using MailCluster.Storage.Declarations;
 using static System.FormattableString;
 
-namespace MailCluster.Storage.Transfers;
+namespace MailCluster.Storage.Stores.Migration.Settings;
 
 /// <summary>
 /// Adds, changes or removes one <see cref="MovedSetting"/> inside a directory transaction. As in an import, the rows

@@ -3,7 +3,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Declarations;
 
-namespace MailCluster.Storage.Transfers;
+namespace MailCluster.Storage.Stores.Migration.Settings;
 
 /// <param name="Name">The name of the tenant or domain, or the address of the user.</param>
 internal sealed record SettingsOwner(OwnerKind Kind, long Id, string Name)

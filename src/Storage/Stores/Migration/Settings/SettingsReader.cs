@@ -4,7 +4,7 @@ using MailCluster.Storage.Backups;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
 
-namespace MailCluster.Storage.Transfers;
+namespace MailCluster.Storage.Stores.Migration.Settings;
 
 /// <summary>
 /// Reads the declared rows of an owner from the store or a backup. Credentials are opened if the session has their key,

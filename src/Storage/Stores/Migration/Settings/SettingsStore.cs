@@ -3,8 +3,10 @@ using MailCluster.Shared;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Terms;
 
-namespace MailCluster.Storage.Transfers;
+namespace MailCluster.Storage.Stores.Migration.Settings;
 
 /// <summary>The settings of one owner in an export. An owner with many rows has several entries.</summary>
 /// <param name="Domain">Null for the tenant's own settings.</param>

@@ -2,9 +2,10 @@ using System.Globalization;
 using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Secrets;
+using MailCluster.Storage.Stores.Terms;
 using static System.FormattableString;
 
-namespace MailCluster.Storage.Transfers;
+namespace MailCluster.Storage.Stores.Migration.Settings;
 
 /// <param name="Check">Applies the rules of the operations to a row. Returns what is wrong with it, or null.</param>
 internal sealed record WriteOptions(

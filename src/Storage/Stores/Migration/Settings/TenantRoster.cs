@@ -1,7 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
 
-namespace MailCluster.Storage.Transfers;
+namespace MailCluster.Storage.Stores.Migration.Settings;
 
 /// <param name="Move">The state of a user's move, as it is stored.</param>
 internal sealed record RosterEntry(long Id, string Name, MoveState Move = MoveState.None, bool HasPassword = false)

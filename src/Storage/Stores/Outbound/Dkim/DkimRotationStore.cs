@@ -1,7 +1,8 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
+using MailCluster.Storage.Stores.Domains;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Outbound.Dkim;
 
 /// <summary>A domain with scheduled rotation, and when a node next has to look at its keys.</summary>
 internal sealed record DueRotation(long DomainId, string Domain, DateTimeOffset Due);

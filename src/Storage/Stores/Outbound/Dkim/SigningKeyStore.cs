@@ -4,7 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Secrets;
 
-namespace MailCluster.Storage.Stores;
+namespace MailCluster.Storage.Stores.Outbound.Dkim;
 
 /// <summary>Stores DKIM keys. A change counts as a directory change, so all nodes drop their caches.</summary>
 internal sealed class SigningKeyStore(ISqlEngine engine, SecretProtector secrets) : ISigningKeyStore

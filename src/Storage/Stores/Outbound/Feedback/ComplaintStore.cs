@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
-using MailCluster.Storage.Stores.Webhooks;
+using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Outbound.Webhooks;
 
-namespace MailCluster.Storage.Stores.Feedback;
+namespace MailCluster.Storage.Stores.Outbound.Feedback;
 
 /// <summary>The complaints about one user's messages.</summary>
 internal sealed record ComplaintSum(long Account, string User, string Tenant, long LastDay, long All, bool IsHeld);

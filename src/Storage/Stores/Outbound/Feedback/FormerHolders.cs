@@ -1,7 +1,9 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 
-namespace MailCluster.Storage.Stores.Feedback;
+namespace MailCluster.Storage.Stores.Outbound.Feedback;
 
 /// <summary>Finds out from the audit log who had an address, for mail that 0.7.0 has traced without an id.</summary>
 internal static class FormerHolders

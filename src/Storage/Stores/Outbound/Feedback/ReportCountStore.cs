@@ -3,7 +3,7 @@ using MailCluster.Actors.Feedback;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
 
-namespace MailCluster.Storage.Stores.Feedback;
+namespace MailCluster.Storage.Stores.Outbound.Feedback;
 
 /// <summary>Identifies one report that this host owes.</summary>
 /// <param name="Day">The UTC day, counted from 1970.</param>

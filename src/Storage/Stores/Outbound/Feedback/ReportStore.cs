@@ -5,9 +5,9 @@ using System.Text;
 using MailCluster.Actors.Feedback;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Text;
-using MailCluster.Storage.References;
+using MailCluster.Storage.Stores.Accounts.References;
 
-namespace MailCluster.Storage.Stores.Feedback;
+namespace MailCluster.Storage.Stores.Outbound.Feedback;
 
 /// <param name="Signer">The domain that is proved to have sent the report, or empty.</param>
 internal sealed record StoredReport(

@@ -1,6 +1,6 @@
-using MailCluster.Actors.Webhooks;
+using MailCluster.Actors.Storage;
 
-namespace MailCluster.Storage.Stores.Webhooks;
+namespace MailCluster.Storage.Stores.Outbound.Webhooks;
 
 /// <summary>Converts the column "events". A webhook for all events also gets those that later versions add.</summary>
 internal static class StoredEvents

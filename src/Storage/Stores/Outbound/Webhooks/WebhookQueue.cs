@@ -2,9 +2,10 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Webhooks;
+using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Migration;
 
-namespace MailCluster.Storage.Stores.Webhooks;
+namespace MailCluster.Storage.Stores.Outbound.Webhooks;
 
 /// <summary>One event for one webhook, with the state of its delivery.</summary>
 /// <param name="Tenant">The name of the event's tenant at the time.</param>

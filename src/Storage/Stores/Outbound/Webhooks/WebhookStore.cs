@@ -1,10 +1,9 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Webhooks;
 using MailCluster.Shared;
 using MailCluster.Storage.Secrets;
 
-namespace MailCluster.Storage.Stores.Webhooks;
+namespace MailCluster.Storage.Stores.Outbound.Webhooks;
 
 /// <param name="Tenant">Null for a webhook of the host.</param>
 /// <param name="Problem">Why the server has turned the webhook off, or empty.</param>

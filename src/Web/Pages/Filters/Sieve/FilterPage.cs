@@ -1,5 +1,5 @@
+using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Sieve;
 using MailCluster.Web.Hosting;
 using Microsoft.AspNetCore.Components;
 
