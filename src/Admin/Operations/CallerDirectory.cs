@@ -1,5 +1,4 @@
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Terms.Lifecycle;
 
 namespace MailCluster.Admin.Operations;
 
@@ -46,8 +45,8 @@ internal sealed class CallerDirectory(IDirectoryStore directory, ITenantStore te
     public async ValueTask<Refusal?> RefuseTerminatedAsync(
         Caller caller, string? tenant, string? domain, CancellationToken cancel) =>
         (tenant is null ? null
-            : TerminationOperations.RefuseIfTerminated((await FindTenantAsync(caller, tenant, cancel))?.Lock, tenant))
-        ?? (domain is null ? null : TerminationOperations.RefuseIfTerminated(
+            : Refusal.IfTerminated((await FindTenantAsync(caller, tenant, cancel))?.Lock, tenant))
+        ?? (domain is null ? null : Refusal.IfTerminated(
             (await FindDomainAsync(caller, domain, cancel))?.TenantLock, domain));
 
     /// <summary>Returns each user once, or refuses the first address that is missing.</summary>

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Admin.Operations;
 
@@ -54,6 +55,22 @@ internal sealed record Refusal(RefusalKind Kind, string Title, string Detail)
 
     public static Refusal Upgrading(string detail) =>
         Conflict("The cluster is being upgraded", detail) with { Code = ErrorCodes.Upgrading };
+
+    public static Refusal Terminated(string detail) =>
+        Conflict("The tenant is terminated", detail) with { Code = ErrorCodes.Terminated };
+
+    /// <summary>A new order must neither get the old customer's mail nor be erased with it.</summary>
+    /// <param name="name">The tenant, or the domain or user that belongs to it.</param>
+    public static Refusal? IfTerminated(HostLock? state, string name)
+    {
+        if (state != HostLock.Terminated)
+        {
+            return null;
+        }
+
+        return Terminated($"The name {name} is reserved for a terminated tenant. Undo the termination, or free the "
+            + "name by terminating with forGood=true (--for-good on the command line).");
+    }
 
     /// <summary>Translates the result of a store. Returns null if the change was made.</summary>
     /// <param name="conflict">The detail for <see cref="DirectoryChange.Conflict"/>.</param>

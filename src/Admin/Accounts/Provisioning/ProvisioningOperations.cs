@@ -9,7 +9,6 @@ using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Domains;
 using MailCluster.Admin.Domains.DomainClaims;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Terms.Lifecycle;
 using MailCluster.Admin.Terms.Plans;
 using MailCluster.Admin.Terms.Quotas;
 using MailCluster.Frontend.Admin;
@@ -113,7 +112,7 @@ internal sealed class ProvisioningOperations(
             return found.Refusal ?? Refusal.NotFound("user", address);
         }
 
-        if (TerminationOperations.RefuseIfTerminated(user.Lock, address) is { } ended)
+        if (Refusal.IfTerminated(user.Lock, address) is { } ended)
         {
             return ended;
         }

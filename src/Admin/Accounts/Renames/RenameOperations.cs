@@ -5,7 +5,6 @@ using MailCluster.Admin.Accounts.Tenants;
 using MailCluster.Admin.Domains;
 using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Terms.Lifecycle;
 using MailCluster.Admin.Terms.Quotas;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores.Accounts.References;
@@ -148,7 +147,7 @@ internal sealed class RenameOperations(
             return Refusal.NotFound("tenant", wanted.Tenant);
         }
 
-        if (TerminationOperations.RefuseIfTerminated(tenant.Lock, tenant.Name) is { } ended)
+        if (Refusal.IfTerminated(tenant.Lock, tenant.Name) is { } ended)
         {
             return ended;
         }

@@ -1,7 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Accounts.References;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Terms.Lifecycle;
 using MailCluster.Admin.Terms.Plans;
 using MailCluster.Admin.Terms.Usage;
 using MailCluster.Frontend.Admin;
@@ -83,7 +82,7 @@ internal sealed class TenantOperations(
             return Refusal.NotFound("tenant", name);
         }
 
-        if (TerminationOperations.RefuseIfTerminated(found.Lock, found.Name) is { } ended)
+        if (Refusal.IfTerminated(found.Lock, found.Name) is { } ended)
         {
             return ended;
         }

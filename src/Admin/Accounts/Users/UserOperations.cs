@@ -8,7 +8,6 @@ using MailCluster.Admin.Accounts.References;
 using MailCluster.Admin.Migration.Moves;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Sharing.SharedMailboxes;
-using MailCluster.Admin.Terms.Lifecycle;
 using MailCluster.Admin.Terms.Plans;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
@@ -59,7 +58,7 @@ internal sealed class UserOperations(
             return Refusal.NotFound("domain", domain);
         }
 
-        if (TerminationOperations.RefuseIfTerminated(owned.TenantLock, domain) is { } ended)
+        if (Refusal.IfTerminated(owned.TenantLock, domain) is { } ended)
         {
             return ended;
         }

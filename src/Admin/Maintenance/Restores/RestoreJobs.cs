@@ -4,7 +4,6 @@ using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Migration.Exports;
 using MailCluster.Admin.Operations;
-using MailCluster.Admin.Terms.Lifecycle;
 using MailCluster.Intake;
 using MailCluster.Storage.Backups;
 using MailCluster.Storage.Declarations;
@@ -58,7 +57,7 @@ internal sealed partial class RestoreJobs(
         var tenant = await directory.FindTenantAsync(cancellationToken);
         if (tenant is { } existing && await terminations.FindAsync(existing, cancellationToken) is not null)
         {
-            return TerminationOperations.Terminated(
+            return Refusal.Terminated(
                 "The restored mail would be erased with it. Undo the termination, or wait until the tenant is gone.");
         }
 

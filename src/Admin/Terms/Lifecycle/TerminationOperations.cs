@@ -10,12 +10,6 @@ namespace MailCluster.Admin.Terms.Lifecycle;
 internal sealed class TerminationOperations(
     CallerDirectory lookup, TerminationStore store, DailyUsage usage, LockedQueue queue)
 {
-    /// <summary>A new order must neither get the old customer's mail nor be erased with it.</summary>
-    /// <param name="name">The tenant, or the domain or user that belongs to it.</param>
-    public static Refusal? RefuseIfTerminated(HostLock? state, string name) => state != HostLock.Terminated ? null
-        : Terminated($"The name {name} is reserved for a terminated tenant. Undo the termination, or free the name "
-            + "by terminating with forGood=true (--for-good on the command line).");
-
     public Task<Outcome<TerminationView>> FindAsync(Caller caller, string name, CancellationToken cancel) =>
         lookup.Tenant(caller, Permission.ReadTenant, name, cancel).RunAsync<TerminationView>(async tenant =>
             await store.FindAsync(tenant.Id, cancel) is { } found
@@ -44,10 +38,7 @@ internal sealed class TerminationOperations(
             }
 
             return change == DirectoryChange.Conflict
-                ? Terminated($"{tenant.Name} is being erased. Only a backup can bring it back.")
+                ? Refusal.Terminated($"{tenant.Name} is being erased. Only a backup can bring it back.")
                 : Refusal.From(change, "tenant", name);
         });
-
-    public static Refusal Terminated(string detail) =>
-        Refusal.Conflict("The tenant is terminated", detail) with { Code = ErrorCodes.Terminated };
 }
