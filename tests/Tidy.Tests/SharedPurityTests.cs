@@ -61,7 +61,7 @@ public sealed class SharedPurityTests
     [InlineData("Calendars", "Messages")]
     [InlineData("Intake", "Storage", "Remote", "Messages")]
     [InlineData("Admin", "Cluster", "Intake", "Calendars")]
-    [InlineData("Dav", "Admin")]
+    [InlineData("Dav", "Intake", "Calendars")]
     [InlineData("Jmap", "Admin")]
     [InlineData("Import", "Admin")]
     [InlineData("Web", "Import")]
