@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
@@ -246,7 +245,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
     {
         if (_followed.TryGetValue(alias, out var first))
         {
-            held = WaitingForwards.MergeWays(_heldForwarders, first, held);
+            held = ForwardingWays.Merge(_heldForwarders, first, held);
             if (held == first)
             {
                 return false;
@@ -257,7 +256,7 @@ internal sealed class AliasExpansion(TenantId tenant, int depthMax, int targetsM
         return true;
     }
 
-    private void RecordWay(CopyTarget target) => WaitingForwards.AddWay(_heldForwarders, target, _heldForwarder);
+    private void RecordWay(CopyTarget target) => ForwardingWays.Add(_heldForwarders, target, _heldForwarder);
 
     /// <param name="Path">The target as spelled in the alias.</param>
     /// <param name="IsItself">True if the alias lists itself, which means the user of that name.</param>

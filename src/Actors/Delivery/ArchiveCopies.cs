@@ -17,11 +17,6 @@ using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Actors.Delivery;
 
-/// <summary>Where a tenant's archive copies go.</summary>
-/// <param name="IsRemote">False for a user of the tenant. Copies then stay here even if the domain is removed.</param>
-/// <param name="Domain">A domain of the tenant, in whose name the copies are forwarded.</param>
-internal sealed record ArchiveTarget(TenantId Tenant, string Address, bool IsRemote, string Domain = "");
-
 /// <summary>The archive copies of one message.</summary>
 /// <param name="Rows">They must be committed with the message.</param>
 /// <param name="Events">The trace events, also of the copies that are not made.</param>

@@ -106,7 +106,7 @@ internal sealed class MailPlanner(
             rows.AddRange(await remote!.HoldAsync([.. copies], refused.Charges));
         }
 
-        return new(refused.Bodies, [.. rows]) { Extra = [.. refused.Extra, .. WebhookEvent.OfHeld(rows)] };
+        return new(refused.Bodies, [.. rows]) { Extra = [.. refused.Extra, .. MailEvents.OfHeld(rows)] };
     }
 
     /// <summary>Returns one spool row for each of the plan's mailboxes, followed by the remote rows.</summary>

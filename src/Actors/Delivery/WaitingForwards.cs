@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -25,28 +26,6 @@ internal sealed class WaitingForwards(ISpoolStore store, SpoolOptions options, T
 
     public static bool IsMark(string? error) => error?.StartsWith(Reason, StringComparison.Ordinal) == true;
 
-    public static void AddWay(Dictionary<CopyTarget, MailboxId> ways, CopyTarget target, MailboxId heldForwarder)
-    {
-        if (!ways.TryAdd(target, heldForwarder))
-        {
-            ways[target] = MergeWays(ways, ways[target], heldForwarder);
-        }
-    }
-
-    /// <summary>
-    /// Returns the forwarder for which a target with two ways waits. A way with no hold wins. Otherwise it is the last
-    /// forwarder on both ways, or else that of the first way. So no copies wait for each other.
-    /// </summary>
-    public static MailboxId MergeWays(Dictionary<CopyTarget, MailboxId> ways, MailboxId first, MailboxId second)
-    {
-        if (first == default || second == default)
-        {
-            return default;
-        }
-
-        return WayBack(ways, first).Intersect(WayBack(ways, second)).FirstOrDefault(first);
-    }
-
     public bool IsWaiting(SpoolRow row) => IsMarked(row) && row.NextAttempt > time.GetUtcNow();
 
     /// <param name="rows">The new rows of one message for one recipient.</param>
@@ -64,7 +43,7 @@ internal sealed class WaitingForwards(ISpoolStore store, SpoolOptions options, T
         Dictionary<CopyTarget, MailboxId> ways = [];
         foreach (var (target, forwarder) in recipients.SelectMany(WaysOf))
         {
-            AddWay(ways, target, forwarder);
+            ForwardingWays.Add(ways, target, forwarder);
         }
 
         return Defer(rows, ways);
@@ -106,14 +85,6 @@ internal sealed class WaitingForwards(ISpoolStore store, SpoolOptions options, T
     }
 
     /// <summary>Lists a forwarder, the one for which it waits, and so on.</summary>
-    private static IEnumerable<MailboxId> WayBack(Dictionary<CopyTarget, MailboxId> ways, MailboxId last)
-    {
-        for (var forwarder = last; forwarder != default; forwarder = ways.GetValueOrDefault(new(forwarder)))
-        {
-            yield return forwarder;
-        }
-    }
-
     private static string ReasonOf(SpoolRow awaited) =>
         FormattableString.Invariant($"{Reason} (queue entry {awaited.Id.Value})");
 

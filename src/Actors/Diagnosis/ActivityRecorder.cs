@@ -5,17 +5,6 @@ using MailCluster.Shared.Tracing;
 
 namespace MailCluster.Actors.Diagnosis;
 
-/// <summary>The names under which events are counted. They are stored, so they must not change.</summary>
-internal static class ActivityEvents
-{
-    public const string Delivered = "delivered";
-    public const string Sent = "sent";
-    public const string Returned = "returned";
-    public const string Refused = "refused";
-    public const string LoginFailed = "login-failed";
-    public const string Connected = "connected";
-}
-
 /// <summary>
 /// Counts this node's mail, refusals and connections by the hour, for the cluster-wide charts. It writes one small row
 /// at most once a minute, and nothing while the node is idle. A crash loses the last minute.

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Diagnosis;
 using MailCluster.Shared;
 
 namespace MailCluster.Actors.Storage;

@@ -55,7 +55,7 @@ internal sealed class SortedDelivery(
         {
             var isJunk = (part.Traits & MessageTraits.Junk) != 0;
             var verdict = AcceptVerdict.Unavailable;
-            if (!isJunk || await _setup.PrepareForJunkAsync(part))
+            if (!isJunk || await PrepareJunkFoldersAsync(part))
             {
                 verdict = await acceptor.AcceptAsync(part, delay, stopWaiting);
             }
@@ -131,7 +131,7 @@ internal sealed class SortedDelivery(
                     });
                 }
             }
-            else if (await _setup.PrepareForJunkAsync(junk))
+            else if (await PrepareJunkFoldersAsync(junk))
             {
                 rows.AddRange(own);
             }
@@ -180,4 +180,7 @@ internal sealed class SortedDelivery(
             }
         }
     }
+
+    private ValueTask<bool> PrepareJunkFoldersAsync(AcceptedMessage message) =>
+        _setup.PrepareForJunkAsync(message.WithoutUserForwards().Mailboxes());
 }

@@ -7,7 +7,6 @@ using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Offline;
-using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores.Migration.Settings;
 
 namespace MailCluster.Storage.Backups;
@@ -144,7 +143,7 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
         return sequence == 0 ? Find("SELECT head FROM body WHERE id = $1", body)
             : schema.Has("body_chunk.sequence")
                 ? Find("SELECT octets FROM body_chunk WHERE body = $1 AND sequence = $2", body, sequence)
-                : Find("SELECT octets FROM body_chunk WHERE id = $1", (body << UnitWriter.ChunkShift) + sequence);
+                : Find("SELECT octets FROM body_chunk WHERE id = $1", (body << ChunkIds.Shift) + sequence);
 
         ValueTask<byte[]?> Find(string sql, params object[] values) =>
             session.FindAsync(sql, static row => row.Octets(0), values);

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.ColdMail;
-using MailCluster.Storage.Sqlite;
 
 namespace MailCluster.Storage.ObjectStorage;
 
@@ -202,5 +201,5 @@ internal sealed class BodyRows(ISqlEngine engine, bool isSqlite)
     private string ChunkIs(string comparison) =>
         isSqlite ? $"id > $1 AND id {comparison} $1 + $2" : $"body = $1 AND sequence {comparison} $2";
 
-    private long ChunkKey(long body) => isSqlite ? body << UnitWriter.ChunkShift : body;
+    private long ChunkKey(long body) => isSqlite ? body << ChunkIds.Shift : body;
 }

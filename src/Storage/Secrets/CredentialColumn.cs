@@ -1,7 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.SealedPasswords;
 
 namespace MailCluster.Storage.Secrets;
 

@@ -1,6 +1,5 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Shared.Accounts;
-using MailCluster.Storage.SealedPasswords;
 
 namespace MailCluster.Storage.Secrets;
 

@@ -168,7 +168,7 @@ internal static class BodyReader
                 var staged = offset - headOctets;
                 var within = (int)(staged % BodyLayout.ChunkOctets);
                 taken = (int)Math.Min(Math.Min(rest.Length, octets - offset), BodyLayout.ChunkOctets - within);
-                var row = (body << UnitWriter.ChunkShift) + (staged / BodyLayout.ChunkOctets) + 1;
+                var row = (body << ChunkIds.Shift) + (staged / BodyLayout.ChunkOctets) + 1;
                 Take(database, "body_chunk", "octets", row, within, rest[..taken]);
             }
 

@@ -10,9 +10,6 @@ namespace MailCluster.Storage.Sqlite;
 internal sealed class UnitWriter(
     Database database, CounterCache counters, RemovedKeeping removed, TimeProvider time, InlineSealer sealer)
 {
-    /// <summary>Chunk rows are numbered body * 65536 + sequence.</summary>
-    public const int ChunkShift = 16;
-
     private readonly UnitBodies _bodies = new();
     private readonly SpoolWriter _spool = new(database);
     private readonly OutboundWriter _outbound = new(database);
@@ -251,7 +248,7 @@ internal sealed class UnitWriter(
     private string? Stage(StoreOperation.StageChunk chunk)
     {
         var now = time.GetUtcNow().ToUnixTimeMilliseconds();
-        if (chunk.Octets.Length is 0 or > BodyLayout.ChunkOctets || chunk.Sequence is < 1 or >= 1 << ChunkShift)
+        if (chunk.Octets.Length is 0 or > BodyLayout.ChunkOctets || chunk.Sequence is < 1 or >= 1 << ChunkIds.Shift)
         {
             return "a staged chunk is out of range";
         }
@@ -278,7 +275,7 @@ internal sealed class UnitWriter(
             }
         }
 
-        _insertChunk.Bind(1, (chunk.Body.Value << ChunkShift) + chunk.Sequence);
+        _insertChunk.Bind(1, (chunk.Body.Value << ChunkIds.Shift) + chunk.Sequence);
         _insertChunk.Bind(2, chunk.Octets.Span);
         _insertChunk.Run();
         return null;
@@ -292,8 +289,8 @@ internal sealed class UnitWriter(
         _unstage.Reset();
         if (there)
         {
-            _dropChunks.Bind(1, body << ChunkShift);
-            _dropChunks.Bind(2, (body << ChunkShift) + (1 << ChunkShift) - 1);
+            _dropChunks.Bind(1, body << ChunkIds.Shift);
+            _dropChunks.Bind(2, (body << ChunkIds.Shift) + (1 << ChunkIds.Shift) - 1);
             _dropChunks.Run();
         }
 

@@ -2,7 +2,6 @@ using MailCluster.Actors.Tracing;
 using MailCluster.Shared;
 using MailCluster.Storage.ColdMail;
 using MailCluster.Storage.ObjectStorage;
-using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores.Accounts;
 using MailCluster.Storage.Stores.Diagnosis;
 
@@ -141,8 +140,8 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
         var room = ChunksPerBatch;
         foreach (var (index, body) in ids.Index())
         {
-            var first = body << UnitWriter.ChunkShift;
-            var end = (body + 1) << UnitWriter.ChunkShift;
+            var first = body << ChunkIds.Shift;
+            var end = (body + 1) << ChunkIds.Shift;
             room -= await session.RunAsync(DeleteChunksOfRange, first, end, room).ConfigureAwait(false);
             if (room == 0)
             {

@@ -5,7 +5,7 @@ using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Tracing;
-using MailCluster.Storage.SealedPasswords;
+using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores.Access;
 using Xunit;
 

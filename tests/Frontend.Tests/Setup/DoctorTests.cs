@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Commands.Doctor;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text;
-using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Sending;
 using MailCluster.Actors.Sieve;

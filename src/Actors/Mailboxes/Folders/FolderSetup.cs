@@ -1,4 +1,4 @@
-using MailCluster.Actors.Delivery;
+using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Folders;
@@ -57,13 +57,13 @@ internal sealed class FolderSetup(OpenFolders folders)
         (await ApplyAsync(
             mailbox, static existing => FolderPlan.ForImport(existing, [], merges: false), cancellationToken)).Folders;
 
-    /// <summary>Makes sure that every mailbox that gets this junk message has a folder for it.</summary>
+    /// <summary>Makes sure that every mailbox that gets a junk message has a folder for it.</summary>
     /// <returns>False if a folder cannot be created now, in which case the message would land in an inbox.</returns>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
-    public async ValueTask<bool> PrepareForJunkAsync(AcceptedMessage message)
+    public async ValueTask<bool> PrepareForJunkAsync(ImmutableArray<MailboxId> mailboxes)
     {
         var lacking = await ReadGroup.ReadAllAsync<MailboxId, MailboxId?>(
-            message.WithoutUserForwards().Mailboxes(),
+            mailboxes,
             async mailbox => await folders.ListAsync(mailbox, withCounts: false, CancellationToken.None) is { } all
                 && !FolderPlan.ForJunk(all).IsEmpty ? mailbox : null);
         foreach (var mailbox in lacking.OfType<MailboxId>())

@@ -68,7 +68,7 @@ public sealed class SenderReports(
             head = message.Octets;
         }
 
-        return WebhookEvent.Of(kind, copies, MessageIdText.FromMessage(head.Span), time.GetUtcNow());
+        return MailEvents.Of(kind, copies, MessageIdText.FromMessage(head.Span), time.GetUtcNow());
     }
 
     internal void Count(ReportedAction action, SpoolPlan report)

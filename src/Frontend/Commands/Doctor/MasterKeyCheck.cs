@@ -2,7 +2,6 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Commands;
 using MailCluster.Storage;
 using MailCluster.Storage.Offline;
-using MailCluster.Storage.SealedPasswords;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
 

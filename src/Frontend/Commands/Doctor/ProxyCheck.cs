@@ -1,5 +1,4 @@
 using System.Net;
-using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Options;
 using MailCluster.Remote.Routing;

@@ -1,4 +1,3 @@
-using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Sending;
 using MailCluster.Shared;

@@ -1,4 +1,4 @@
-using MailCluster.Actors.Delivery;
+using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 
