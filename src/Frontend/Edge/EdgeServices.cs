@@ -27,7 +27,7 @@ namespace MailCluster.Frontend.Edge;
 internal sealed record EdgeServices(
     SmtpDependencies Smtp, Pop3Dependencies Pop3, ImapDependencies Imap, SieveDependencies Sieve,
     LoginDependencies Login, IMailStore Store, SourceLimits Limits, CertificateCache Certificates, EdgeMetrics Metrics,
-    MailTrace Trace, InsightDependencies Insight, TimeProvider Time, ILogger<EdgeServices> Log)
+    MailTrace Trace, DiagnosisDependencies Diagnosis, TimeProvider Time, ILogger<EdgeServices> Log)
 {
     public bool IsSingleNode => Smtp.Cluster is null;
 

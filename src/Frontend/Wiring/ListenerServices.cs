@@ -32,7 +32,7 @@ internal static class ListenerServices
             ReleaseWhileShort = () => ProcessHeaps.ReleaseNearLimit(lease),
             Looked = provider.GetRequiredService<CommandRecorder>().Tick,
         });
-        services.AddInsight();
+        services.AddDiagnosis();
         services.AddSingleton(options.BackPressure).AddSingleton(NewOverloadGate).AddSingleton<ConnectionAdmission>();
         services.AddSingleton<NodeStatus>().AddSingleton<IdleClock>().AddSingleton<QuietCollection>()
             .AddSingleton<EdgeMetrics>();

@@ -16,7 +16,7 @@ using Xunit;
 namespace MailCluster.Frontend.Tests.Diagnosis;
 
 /// <summary>Each test uses commands of its own, because the counts are those of the whole node.</summary>
-public sealed class CommandTimingTests(SqliteInsightNode node) : IClassFixture<SqliteInsightNode>
+public sealed class CommandTimingTests(SqliteDiagnosisNode node) : IClassFixture<SqliteDiagnosisNode>
 {
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
@@ -26,7 +26,7 @@ public sealed class CommandTimingTests(SqliteInsightNode node) : IClassFixture<S
         var d = await node.AddTenantAsync();
         using var imap = new LineClient(node.Running, "imap");
         await imap.AskAsync("a AUTHENTICATE PLAIN", "+");
-        await imap.AskAsync(InsightNode.Base64($"\0ann@{d}\0{ManagedNode.Password}"), "a OK");
+        await imap.AskAsync(DiagnosisNode.Base64($"\0ann@{d}\0{ManagedNode.Password}"), "a OK");
         await imap.ImapAsync("APPEND INBOX {3+}\r\n1\r\n {3+}\r\n2\r\n\r\n");
         await imap.ImapAsync("EXAMINE INBOX");
         await imap.AskAsync("b UID FETCH 1 (BODY.PEEK[])\r\nc UID FETCH 2 (BODY.PEEK[])", "c OK");
@@ -64,7 +64,7 @@ public sealed class CommandTimingTests(SqliteInsightNode node) : IClassFixture<S
         await pop3.AskAsync($"USER ann@{d}\r\nPASS {ManagedNode.Password}\r\nRETR 1", ".");
         await pop3.AskAsync("UIDL\r\nRETR 2", "-ERR");
         using var sieve = new LineClient(node.Running, "sieve");
-        var login = InsightNode.Base64($"\0ann@{d}\0{ManagedNode.Password}");
+        var login = DiagnosisNode.Base64($"\0ann@{d}\0{ManagedNode.Password}");
         await sieve.AskAsync($"AUTHENTICATE \"PLAIN\" \"{login}\"\r\nPUTSCRIPT \"a\" {{5+}}\r\nkeep;", "OK");
         await sieve.AskAsync("GETSCRIPT \"b\"", "NO");
 
@@ -87,7 +87,7 @@ public sealed class CommandTimingTests(SqliteInsightNode node) : IClassFixture<S
         var d = await node.AddTenantAsync();
         using var http = new HttpClient { BaseAddress = node.Web };
         http.DefaultRequestHeaders.Authorization =
-            new AuthenticationHeaderValue("Basic", InsightNode.Base64($"ann@{d}:{ManagedNode.Password}"));
+            new AuthenticationHeaderValue("Basic", DiagnosisNode.Base64($"ann@{d}:{ManagedNode.Password}"));
         foreach (var call in (string[])["Core/echo", "Mailbox/get", "Made/up"])
         {
             using var body = new StringContent(
@@ -119,7 +119,7 @@ public sealed class CommandTimingTests(SqliteInsightNode node) : IClassFixture<S
         using var imap = await node.ImapAsync($"ann@{d}");
         using var http = new TcpClient(TestClient.EndPoint);
         await http.ConnectAsync(node.Web.Host, node.Web.Port, TestContext.Current.CancellationToken);
-        var login = InsightNode.Base64($"ann@{d}:{ManagedNode.Password}");
+        var login = DiagnosisNode.Base64($"ann@{d}:{ManagedNode.Password}");
         var time = TimeProvider.System;
         var start = time.GetTimestamp();
         await imap.AskAsync("a CREATE {3}", "+");

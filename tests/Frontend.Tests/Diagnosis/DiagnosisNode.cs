@@ -7,12 +7,12 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Diagnosis;
 
-public sealed class SqliteInsightNode() : InsightNode(isCluster: false);
+public sealed class SqliteDiagnosisNode() : DiagnosisNode(isCluster: false);
 
-public sealed class PostgresInsightNode() : InsightNode(isCluster: true);
+public sealed class PostgresDiagnosisNode() : DiagnosisNode(isCluster: true);
 
 /// <summary>A node on which all protocols take passwords without TLS, so that a test can type the commands.</summary>
-public abstract class InsightNode(bool isCluster) : ManagedNode(isCluster)
+public abstract class DiagnosisNode(bool isCluster) : ManagedNode(isCluster)
 {
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 

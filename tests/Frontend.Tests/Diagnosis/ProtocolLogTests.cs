@@ -9,7 +9,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Diagnosis;
 
-public sealed class ProtocolLogTests(SqliteInsightNode node) : IClassFixture<SqliteInsightNode>
+public sealed class ProtocolLogTests(SqliteDiagnosisNode node) : IClassFixture<SqliteDiagnosisNode>
 {
     private const string Password = ManagedNode.Password;
 
@@ -17,7 +17,7 @@ public sealed class ProtocolLogTests(SqliteInsightNode node) : IClassFixture<Sql
     public async Task A_users_log_has_the_commands_of_all_three_protocols_and_no_secret_or_other_user()
     {
         var d = await node.AddTenantAsync();
-        var plain = InsightNode.Base64($"\0ann@{d}\0{Password}");
+        var plain = DiagnosisNode.Base64($"\0ann@{d}\0{Password}");
         using var earlier = await node.ImapAsync($"ann@{d}");
         var id = await StartAsync(node, $"--user ANN@{d}");
         await earlier.ImapAsync("NAMESPACE");
@@ -143,7 +143,7 @@ public sealed class ProtocolLogTests(SqliteInsightNode node) : IClassFixture<Sql
         (await node.OkAsync($"protocol-log start {options}")).Split('\n')[0];
 }
 
-public sealed class PostgresInsightTests(PostgresInsightNode node) : IClassFixture<PostgresInsightNode>
+public sealed class PostgresDiagnosisTests(PostgresDiagnosisNode node) : IClassFixture<PostgresDiagnosisNode>
 {
     [Fact]
     [Trait("Tier", "full")]

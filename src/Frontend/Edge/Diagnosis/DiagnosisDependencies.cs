@@ -3,4 +3,4 @@ using MailCluster.Actors.Diagnosis;
 namespace MailCluster.Frontend.Edge.Diagnosis;
 
 /// <summary>The services with which sessions report what they do.</summary>
-internal sealed record InsightDependencies(CommandRecorder Commands, ProtocolLogs Logs, SessionIds Sessions);
+internal sealed record DiagnosisDependencies(CommandRecorder Commands, ProtocolLogs Logs, SessionIds Sessions);

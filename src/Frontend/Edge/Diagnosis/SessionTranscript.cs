@@ -30,25 +30,25 @@ internal sealed class SessionTranscript
     /// <summary>The connection's bytes when the running transfer began, or null.</summary>
     private long? _transferStart;
 
-    private SessionTranscript(ClientConnection connection, InsightDependencies insight, LineRedactor redactor)
+    private SessionTranscript(ClientConnection connection, DiagnosisDependencies diagnosis, LineRedactor redactor)
     {
         _connection = connection;
-        _logs = insight.Logs;
-        _time = insight.Commands.Time;
+        _logs = diagnosis.Logs;
+        _time = diagnosis.Commands.Time;
         _redactor = redactor;
-        _session = insight.Sessions.Of(connection.Id);
+        _session = diagnosis.Sessions.Of(connection.Id);
     }
 
     /// <summary>Returns the transcript that a session needs now: the one that it has, a new one, or null.</summary>
     public static SessionTranscript? For(
-        ClientConnection connection, InsightDependencies insight, SessionTranscript? current)
+        ClientConnection connection, DiagnosisDependencies diagnosis, SessionTranscript? current)
     {
-        foreach (var log in insight.Logs.Running)
+        foreach (var log in diagnosis.Logs.Running)
         {
             var mayConcernLater = connection.Login is null && log.Client is null;
             if (mayConcernLater || Concerns(log, connection))
             {
-                return current ?? Create(connection, insight);
+                return current ?? Create(connection, diagnosis);
             }
         }
 
@@ -111,7 +111,7 @@ internal sealed class SessionTranscript
         _transferStart = null;
     }
 
-    private static SessionTranscript? Create(ClientConnection connection, InsightDependencies insight)
+    private static SessionTranscript? Create(ClientConnection connection, DiagnosisDependencies diagnosis)
     {
         LineRedactor? redactor = connection.Binding switch
         {
@@ -120,7 +120,7 @@ internal sealed class SessionTranscript
             ImapBinding => new ImapRedactor(),
             _ => null,
         };
-        return redactor is null ? null : new(connection, insight, redactor);
+        return redactor is null ? null : new(connection, diagnosis, redactor);
     }
 
     /// <summary>A user's log includes the sessions that the user opens in other mailboxes, and the reverse.</summary>

@@ -74,12 +74,12 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
         get
         {
             // A protocol log can be turned on or off at any time.
-            _transcript = SessionTranscript.For(_connection, _services.Insight, _transcript);
+            _transcript = SessionTranscript.For(_connection, _services.Diagnosis, _transcript);
             return _transcript;
         }
     }
 
-    private CommandRecorder Recorder => _services.Insight.Commands;
+    private CommandRecorder Recorder => _services.Diagnosis.Commands;
 
     /// <summary>The actor runs on the thread of its sender, which may be working for another command.</summary>
     protected override void OnReceive(object message)
