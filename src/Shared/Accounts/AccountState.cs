@@ -9,7 +9,10 @@ internal readonly record struct AccountState(long Bits)
     public const long Closed = 262_144;
     public const long Locked = 524_288;
 
-    public UserSwitches SwitchedOff => (UserSwitches)(Bits & (Contained - 1));
+    /// <summary>The bits below the other restrictions are for <see cref="UserSwitches"/>.</summary>
+    private const long Switches = Contained - 1;
+
+    public UserSwitches SwitchedOff => (UserSwitches)(Bits & Switches);
 
     public bool IsContained => (Bits & Contained) != 0;
 
@@ -23,9 +26,15 @@ internal readonly record struct AccountState(long Bits)
 
     public AccountState WithoutLock() => new(Bits & ~Locked);
 
-    public static AccountState Of(UserSwitches off, bool isContained, bool isSuspended, bool isClosed, bool isLocked) =>
-        new((long)off | (isContained ? Contained : 0) | (isSuspended ? Suspended : 0) | (isClosed ? Closed : 0)
-            | (isLocked ? Locked : 0));
+    public static AccountState Of(UserSwitches off, bool isContained, bool isSuspended, bool isClosed, bool isLocked)
+    {
+        var bits = (long)off;
+        bits |= isContained ? Contained : 0;
+        bits |= isSuspended ? Suspended : 0;
+        bits |= isClosed ? Closed : 0;
+        bits |= isLocked ? Locked : 0;
+        return new(bits);
+    }
 
     /// <summary>Returns the restrictions of two accounts together.</summary>
     public AccountState With(AccountState other) => new(Bits | other.Bits);

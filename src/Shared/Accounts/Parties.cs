@@ -24,6 +24,14 @@ internal enum Party
 /// <param name="Value">A lower number is stricter, and a negative one is unlimited. Null means not set.</param>
 internal readonly record struct PartyValue(Party Party, LimitLevel Level, long? Value)
 {
+    /// <summary>The value of a suspension, and of a switch that is off. Nothing is stricter.</summary>
+    public const long Forbidden = 0;
+
+    /// <summary>The value of a switch that is on.</summary>
+    public const long Allowed = 1;
+
+    public bool IsForbidden => Value == Forbidden;
+
     public long Allowance => Value is >= 0 and { } value ? value : long.MaxValue;
 
     public EffectiveLimit Limit => new(Value < 0 ? null : Value, Level);
@@ -39,13 +47,23 @@ internal static class Parties
     /// <param name="values">The values of one party must be ordered from general to specific.</param>
     public static PartyValue Strictest(params ReadOnlySpan<PartyValue> values)
     {
-        var (strictest, seen) = (default(PartyValue), Party.None);
+        PartyValue strictest = default;
+        var seen = Party.None;
+
+        // Going backwards, the first value of a party is its most specific one.
         for (var index = values.Length - 1; index >= 0; index--)
         {
-            if (values[index] is { Value: not null } one && (seen & one.Party) == 0)
+            var candidate = values[index];
+            var isOverridden = (seen & candidate.Party) != Party.None;
+            if (candidate.Value is null || isOverridden)
             {
-                seen |= one.Party;
-                strictest = one.Allowance <= strictest.Allowance ? one : strictest;
+                continue;
+            }
+
+            seen |= candidate.Party;
+            if (candidate.Allowance <= strictest.Allowance)
+            {
+                strictest = candidate;
             }
         }
 

@@ -47,9 +47,17 @@ internal static class ProtocolSwitch
     /// again later, and do not ask for another password. The user can still send mail. The host's lock closes SMTP too.
     /// Only the user may learn of a lock, so SCRAM reports it after the proof.
     /// </summary>
-    public static bool IsClosed(SaslAnswer answer, UserSwitches protocol) =>
-        answer.FindUser() is { } user
-        && ((user.IsClosed && protocol != UserSwitches.Smtp) || (user.IsLocked && answer is not SaslAnswer.Keys));
+    public static bool IsClosed(SaslAnswer answer, UserSwitches protocol)
+    {
+        if (answer.FindUser() is not { } user)
+        {
+            return false;
+        }
+
+        var isClosedByMove = user.IsClosed && protocol != UserSwitches.Smtp;
+        var awaitsProof = answer is SaslAnswer.Keys;
+        return isClosedByMove || (user.IsLocked && !awaitsProof);
+    }
 
     public static UserSwitches Of(string protocol) => protocol switch
     {

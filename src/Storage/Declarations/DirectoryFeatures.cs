@@ -1,4 +1,5 @@
 using System.Globalization;
+using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores.Accounts.References;
@@ -13,6 +14,8 @@ namespace MailCluster.Storage.Declarations;
 /// <summary>Declares tenants, domains, users and aliases, with their limits and keys.</summary>
 internal static class DirectoryFeatures
 {
+    private const Party AllButHost = Party.Tenant | Party.Directory | Party.Provider | Party.Unrecorded;
+
     private const string Users = "users.csv";
     private const string Aliases = "aliases.csv";
 
@@ -53,7 +56,7 @@ internal static class DirectoryFeatures
         },
         new(
             "parties of a suspension",
-            OwnRow(OwnerKind.User, Authority.Tenant, Number("suspended_by", 0, 30).Or(0))
+            OwnRow(OwnerKind.User, Authority.Tenant, Number("suspended_by", 0, (long)AllButHost).Or(0))
                 with { Where = "id = $1 AND suspended" })
         {
             Conversion = Conversions.OfMailbox,

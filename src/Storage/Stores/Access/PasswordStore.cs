@@ -5,6 +5,7 @@ using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores.Accounts;
 using MailCluster.Storage.Stores.Migration;
+using MailCluster.Storage.Stores.Terms;
 
 namespace MailCluster.Storage.Stores.Access;
 
@@ -17,7 +18,7 @@ internal sealed class PasswordStore(ISqlEngine engine, TimeProvider time) : IPas
     private const string ListWithoutKeys =
         "SELECT a.local_part || '@' || d.name FROM account a JOIN domain d ON d.id = a.domain "
         + "JOIN tenant t ON t.id = a.tenant "
-        + "WHERE a.foreign_hash IS NOT NULL AND a.suspended = FALSE AND t.is_suspended = 0 LIMIT $1";
+        + $"WHERE a.foreign_hash IS NOT NULL AND NOT {AccountStateSql.IsSuspended} LIMIT $1";
 
     private const string SetForeignHash =
         "UPDATE account SET must_change_password = 0, "

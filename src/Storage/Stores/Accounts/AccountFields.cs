@@ -36,8 +36,7 @@ internal sealed class AccountFields(SqlFields fields)
     private readonly Func<ISqlRow, bool> _requiresProvider = fields.Flag(
         "(SELECT p.is_required FROM login_provider p WHERE p.tenant = a.tenant)");
 
-    private readonly Func<ISqlRow, bool> _isSuspended = fields.Flag(
-        "CAST(a.suspended OR t.is_suspended <> 0 AS integer)");
+    private readonly Func<ISqlRow, bool> _isSuspended = fields.Flag($"CAST({AccountStateSql.IsSuspended} AS integer)");
 
     private readonly Func<ISqlRow, long> _switchedOff = fields.Number(
         $"{SwitchSql.OfAccount} | {SwitchSql.JmapWithImap}");

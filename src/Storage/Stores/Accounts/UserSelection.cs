@@ -1,4 +1,5 @@
 using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Terms;
 
 namespace MailCluster.Storage.Stores.Accounts;
 
@@ -19,10 +20,9 @@ internal sealed record UserSelection(
         "(SELECT i.expires FROM invitation i WHERE i.owner = x.id AND i.tenant = x.tenant "
         + "AND i.version = x.credential_version)";
 
-    public const string IsSuspended =
-        "(x.suspended OR (SELECT s.is_suspended FROM tenant s WHERE s.id = x.tenant) <> 0)";
-
     public const string HasNoPassword = $"({PasswordStore.HasNoPassword} AND x.directory_key IS NULL)";
+
+    public static readonly string IsSuspended = AccountStateSql.IsSuspendedAlone("x");
 
     public static IReadOnlyDictionary<string, string> Sorts { get; } = new Dictionary<string, string>
     {

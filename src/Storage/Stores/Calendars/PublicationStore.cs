@@ -25,11 +25,11 @@ internal sealed class PublicationStore(ISqlEngine engine, SecretProtector secret
         + "SELECT id, $2, $3, $4, $5, $6 FROM mailbox WHERE id = $1 "
         + "ON CONFLICT (mailbox, collection, is_busy_only) DO NOTHING";
 
-    private const string Find =
-        "SELECT p.mailbox, p.collection, p.is_busy_only, a.local_part || '@' || d.name FROM published_calendar p "
-        + "JOIN account a ON a.id = p.mailbox JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant "
-        + "WHERE p.digest = $1 AND a.removed IS NULL AND NOT a.suspended AND t.is_suspended = 0 AND a.contained = 0 "
-        + $"AND {HostLockSql.OfAccount} = 0";
+    private const string Find = $"""
+        SELECT p.mailbox, p.collection, p.is_busy_only, a.local_part || '@' || d.name FROM published_calendar p
+        JOIN account a ON a.id = p.mailbox JOIN domain d ON d.id = a.domain JOIN tenant t ON t.id = a.tenant
+        WHERE p.digest = $1 AND {AccountStateSql.IsActive}
+        """;
 
     public ValueTask<ImmutableArray<Publication>> ListAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
         engine.ReadAsync(
@@ -60,7 +60,7 @@ internal sealed class PublicationStore(ISqlEngine engine, SecretProtector secret
                 calendar.Mailbox.Value, calendar.Id, isBusyOnly ? 1L : 0L),
             cancellationToken).ConfigureAwait(false) > 0;
 
-    /// <summary>Returns null for an unknown secret, and a suspended, locked, contained or removed user.</summary>
+    /// <summary>Returns null for an unknown secret, and for a user who is not active.</summary>
     public ValueTask<PublishedCalendar?> FindAsync(string secret, CancellationToken cancellationToken) =>
         engine.ReadAsync(
             session => session.FindAsync(

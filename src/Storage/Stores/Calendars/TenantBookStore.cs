@@ -29,11 +29,14 @@ internal sealed class TenantBookStore(ISqlEngine engine)
     /// Lists what the plans in this tenant say about visibility. A change of a plan cannot restart the logs of all its
     /// tenants, so this is mixed into the stamps, which then no longer match those that clients have.
     /// </summary>
-    private const string Plans =
-        "(SELECT string_agg(v.state, ' ') FROM (SELECT p.name || '=' || (p.switches_off & 256) AS state "
-        + "FROM service_plan p WHERE ((p.switches_off | p.switches_on) & 256) <> 0 "
-        + "AND (SELECT 1 FROM account a WHERE a.tenant = $1 AND a.plan = p.name LIMIT 1) = 1 "
-        + $"UNION ALL SELECT 'hidden' FROM tenant t WHERE t.id = $1 AND ({SwitchSql.Planned} & 256) <> 0) v)";
+    private const string Plans = $"""
+        (SELECT string_agg(v.state, ' ') FROM (
+            SELECT p.name || '=' || (p.switches_off & {SwitchBits.Visible}) AS state FROM service_plan p
+            WHERE ((p.switches_off | p.switches_on) & {SwitchBits.Visible}) <> 0
+                AND (SELECT 1 FROM account a WHERE a.tenant = $1 AND a.plan = p.name LIMIT 1) = 1
+            UNION ALL SELECT 'hidden' FROM tenant t
+            WHERE t.id = $1 AND ({SwitchSql.Planned} & {SwitchBits.Visible}) <> 0) v)
+        """;
 
     private const string Changes = $"SELECT version, stamp, entry, {Plans} FROM tenant_book_change WHERE tenant = $1 ";
 

@@ -58,10 +58,10 @@ internal static class ShareSql
     /// <summary>The bits of the AccountState of the owner "o".</summary>
     public const string OwnerState = $"""
         {OwnerSwitchesOff}
-        + CASE WHEN o.contained <> 0 THEN {ContainedBit} ELSE 0 END
-        + CASE WHEN o.suspended THEN {SuspendedBit} ELSE 0 END
-        + CASE WHEN {OwnerIsClosed} THEN {ClosedBit} ELSE 0 END
-        + {LockedBit} * coalesce(({HostLockSql.UserIs}o.id), 0)
+        + CASE WHEN o.contained <> 0 THEN {StateBits.Contained} ELSE 0 END
+        + CASE WHEN o.suspended THEN {StateBits.Suspended} ELSE 0 END
+        + CASE WHEN {OwnerIsClosed} THEN {StateBits.Closed} ELSE 0 END
+        + CASE WHEN ({HostLockSql.UserIs}o.id) IS NOT NULL THEN {StateBits.Locked} ELSE 0 END
         """;
 
     /// <summary>The identifier of the grantee of "s". It is NULL unless the grantee is in the tenant of "o".</summary>
@@ -74,25 +74,20 @@ internal static class ShareSql
         END
         """;
 
-    // The values of the constants of AccountState.
-    private const string ContainedBit = "65536";
-    private const string SuspendedBit = "131072";
-    private const string ClosedBit = "262144";
-    private const string LockedBit = "524288";
-
-    /// <summary>The value of UserSwitches.Sharing.</summary>
-    private const string SharingBit = "128";
-
     private const string OwnerSwitchesOff = $"""
         coalesce((SELECT {SwitchSql.OfAccount} | {SwitchSql.JmapWithImap} FROM account a
             JOIN tenant t ON t.id = abs(a.tenant) WHERE a.id = o.id), o.switches_off | o.host_switches_off)
         """;
 
-    /// <summary>The states are Moving, Held and Away. A test compares them with MailboxRules.</summary>
-    private const string OwnerIsClosed =
-        "EXISTS (SELECT 1 FROM user_move v WHERE v.mailbox = o.id AND v.state IN (1, 2, 4))";
+    // Values of MoveState. A test compares the states that close a mailbox with MailboxRules.
+    private const string Moving = "1";
+    private const string Held = "2";
+    private const string Away = "4";
 
-    private const string OwnerShares = $"({SwitchSql.OfOwner} & {SharingBit}) = 0";
+    private const string OwnerIsClosed =
+        $"EXISTS (SELECT 1 FROM user_move v WHERE v.mailbox = o.id AND v.state IN ({Moving}, {Held}, {Away}))";
+
+    private const string OwnerShares = $"({SwitchSql.OfOwner} & {SwitchBits.Sharing}) = 0";
 
     private const string TenantOfReader = "(SELECT r.tenant FROM account r WHERE r.id = $1)";
 }

@@ -7,22 +7,26 @@ using MailCluster.Storage.Stores.Terms;
 namespace MailCluster.Storage.Stores.Sharing;
 
 /// <summary>
-/// Decides whom a mailbox user can find. 256 is <see cref="UserSwitches.Visible"/>, which the triggers of the tenant's
-/// address book know too.
+/// Decides whom a mailbox user can find. The triggers of the tenant's address book read
+/// <see cref="UserSwitches.Visible"/> too.
 /// </summary>
 internal static class Visibility
 {
     /// <summary>The condition that the group "g" is visible. Groups follow the tenant's default.</summary>
-    public const string OfGroup = $"((SELECT {SwitchSql.OfTenant} FROM tenant t WHERE t.id = g.tenant) & 256) = 0";
+    public const string OfGroup =
+        $"((SELECT {SwitchSql.OfTenant} FROM tenant t WHERE t.id = g.tenant) & {SwitchBits.Visible}) = 0";
+
+    private const string FindOpenTenant = $"""
+        SELECT id FROM tenant t
+        WHERE id = $1 AND address_book <> 0 AND ({SwitchSql.OfTenant} & {SwitchBits.Visible}) = 0
+        """;
 
     /// <summary>Returns the condition that the account with this alias is visible.</summary>
-    public static string OfUser(string alias) => $"({SwitchSql.Of(alias)} & 256) = 0";
+    public static string OfUser(string alias) => $"({SwitchSql.Of(alias)} & {SwitchBits.Visible}) = 0";
 
     /// <summary>Returns whether the tenant's users may list each other, and so share with all at once.</summary>
     public static async ValueTask<bool> IsOpenAsync(ISqlSession session, TenantId tenant) =>
-        await session.NumberAsync(
-            $"SELECT id FROM tenant t WHERE id = $1 AND address_book <> 0 AND ({SwitchSql.OfTenant} & 256) = 0",
-            tenant.Value).ConfigureAwait(false) is not null;
+        await session.NumberAsync(FindOpenTenant, tenant.Value).ConfigureAwait(false) is not null;
 
     /// <summary>
     /// Like <see cref="ShareStore.FindGranteeAsync"/>. For a user, a hidden grantee does not exist, unless the owner
@@ -32,16 +36,23 @@ internal static class Visibility
         ISqlSession session, AccountRecord owner, string identifier, Acting by)
     {
         var found = await ShareStore.FindGranteeAsync(session, owner.Tenant, identifier).ConfigureAwait(false);
-        if (by.IsAdministrator || found is not { } grantee || grantee == Grantee.Of(owner.Id)
-            || grantee == Grantee.Of(owner.Tenant))
+        if (found is not { } grantee)
         {
-            return found;
+            return null;
         }
 
-        var visible = grantee.IsUser ? $"SELECT a.id FROM account a WHERE a.id = $1 AND {OfUser("a")}"
+        var isOwnerOrTenant = grantee == Grantee.Of(owner.Id) || grantee == Grantee.Of(owner.Tenant);
+        if (by.IsAdministrator || isOwnerOrTenant)
+        {
+            return grantee;
+        }
+
+        var findVisible = grantee.IsUser
+            ? $"SELECT a.id FROM account a WHERE a.id = $1 AND {OfUser("a")}"
             : $"SELECT g.id FROM user_group g WHERE g.id = (0 - $1) / 2 AND {OfGroup}";
-        return await session.NumberAsync(
-            $"{visible} UNION ALL SELECT mailbox FROM share WHERE grantee = $1 AND mailbox = $2 LIMIT 1",
-            grantee.Value, owner.Id.Value).ConfigureAwait(false) is null ? null : grantee;
+        var known = await session.NumberAsync(
+            $"{findVisible} UNION ALL SELECT mailbox FROM share WHERE grantee = $1 AND mailbox = $2 LIMIT 1",
+            grantee.Value, owner.Id.Value).ConfigureAwait(false);
+        return known is null ? null : grantee;
     }
 }

@@ -93,11 +93,32 @@ internal sealed class ContainmentStore(ISqlEngine engine, TimeProvider time)
     /// Leaves out DSNs for other people, the copies that another tenant forwards (invariant I9), and those that the
     /// script of the tenant or the host makes (invariant I14).
     /// </summary>
-    private static bool BelongsTo(SpoolRow row, AccountRecord user) =>
-        row.Remote is { IsQuarantined: false } remote
-        && (remote.Clearance is not { Route: var route } || route.User == user.Id
-            || (route.Tenant == user.Tenant && route.Persons.Contains(user.Id))
-            || (row.Envelope.Origin is { Kind: not OriginKind.Report } origin && origin.Tenant == user.Tenant
-                && (origin.User == user.Id || origin.Persons.Contains(user.Id))
-                && (!route.IsForward || (route.Kind == RouteKind.Forward && route.Tenant == user.Tenant))));
+    private static bool BelongsTo(SpoolRow row, AccountRecord user)
+    {
+        if (row.Remote is not { IsQuarantined: false } remote)
+        {
+            return false;
+        }
+
+        // The query has found a row without a clearance by the user's login.
+        if (remote.Clearance is not { Route: var route })
+        {
+            return true;
+        }
+
+        var hasSetUpRoute = route.Tenant == user.Tenant && route.Persons.Contains(user.Id);
+        if (route.User == user.Id || hasSetUpRoute)
+        {
+            return true;
+        }
+
+        if (row.Envelope.Origin is not { Kind: not OriginKind.Report } origin || origin.Tenant != user.Tenant)
+        {
+            return false;
+        }
+
+        var isAuthor = origin.User == user.Id || origin.Persons.Contains(user.Id);
+        var isForwardOfTenant = route.Kind == RouteKind.Forward && route.Tenant == user.Tenant;
+        return isAuthor && (!route.IsForward || isForwardOfTenant);
+    }
 }

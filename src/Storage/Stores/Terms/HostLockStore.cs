@@ -43,7 +43,8 @@ internal sealed class HostLockStore(ISqlEngine engine, TimeProvider time)
     public Task<bool> ForgetBatchAsync(CancellationToken cancellationToken) => engine.WriteAsync(
         async session =>
         {
-            var (before, rows) = ((time.GetUtcNow() - MailboxRules.ExpiryPauseAfterLock).ToUnixTimeMilliseconds(), 0);
+            var before = (time.GetUtcNow() - MailboxRules.ExpiryPauseAfterLock).ToUnixTimeMilliseconds();
+            var rows = 0;
             foreach (var (table, key, _) in (Table[])[s_tenants, s_users])
             {
                 rows += await session.RunAsync(
@@ -83,15 +84,21 @@ internal sealed class HostLockStore(ISqlEngine engine, TimeProvider time)
             return false;
         }
 
-        var changed = message is null
-            ? await session.RunAsync(
+        if (message is null)
+        {
+            var lifted = await session.RunAsync(
                 $"UPDATE {table.Name} SET message = '', lifted = $2 WHERE {table.Key} = $1", id,
-                time.GetUtcNow().ToUnixTimeMilliseconds()).ConfigureAwait(false)
-            : await session.RunAsync(
-                $"INSERT INTO {table.Name} ({table.Key}, message) SELECT id, $2 FROM {table.Owner} WHERE id = $1 "
-                + $"ON CONFLICT ({table.Key}) DO UPDATE SET message = excluded.message, lifted = NULL", id, message)
-                .ConfigureAwait(false);
-        return changed > 0;
+                time.GetUtcNow().ToUnixTimeMilliseconds()).ConfigureAwait(false);
+            return lifted > 0;
+        }
+
+        var locked = await session.RunAsync(
+            $"""
+            INSERT INTO {table.Name} ({table.Key}, message) SELECT id, $2 FROM {table.Owner} WHERE id = $1
+            ON CONFLICT ({table.Key}) DO UPDATE SET message = excluded.message, lifted = NULL
+            """,
+            id, message).ConfigureAwait(false);
+        return locked > 0;
     }
 
     private sealed record Table(string Name, string Key, string Owner);

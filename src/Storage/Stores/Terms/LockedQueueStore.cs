@@ -9,8 +9,11 @@ internal sealed record TenantBacklog(TenantId Tenant, long Copies, long Octets);
 /// <summary>Reads the outbound mail of locked and terminated tenants, by the index spool_tenant.</summary>
 internal sealed class LockedQueueStore(ISqlEngine engine)
 {
-    /// <summary>The mark is <see cref="SpoolMarks.Quarantined"/>. The quarantine has its own limit.</summary>
-    private const string IsOutbound = "NOT local AND (marks & 32) = 0 AND octets >= 0";
+    /// <summary>The value of <see cref="SpoolMarks.Quarantined"/>.</summary>
+    private const string QuarantinedMark = "32";
+
+    /// <summary>The quarantine has its own limit.</summary>
+    private const string IsOutbound = $"NOT local AND (marks & {QuarantinedMark}) = 0 AND octets >= 0";
 
     private const string Locked = "SELECT tenant FROM tenant_lock WHERE lifted IS NULL";
 

@@ -26,8 +26,10 @@ internal sealed class SetUpStore(ISqlEngine engine)
     /// <summary>
     /// The bits of the AccountState of "account" that restrict its scripts and replies, also once it is removed.
     /// </summary>
-    public static readonly string Restrictions =
-        $"({SwitchSql.Of("account")} & 96) + CASE WHEN contained <> 0 THEN 65536 ELSE 0 END";
+    public static readonly string Restrictions = $"""
+        ({SwitchSql.Of("account")} & ({SwitchBits.Sending} | {SwitchBits.OutsideForwarding}))
+        + CASE WHEN contained <> 0 THEN {StateBits.Contained} ELSE 0 END
+        """;
 
     private const string Owner = "s JOIN account o ON o.id = s.mailbox JOIN domain d ON d.id = o.domain";
 
@@ -38,7 +40,8 @@ internal sealed class SetUpStore(ISqlEngine engine)
     private const string OfPerson = $"{Owner} WHERE o.tenant = $2 AND s.set_by = $1 LIMIT $3";
 
     private const string OfMembers =
-        "o.is_shared <> 0 AND s.mailbox IN (SELECT h.mailbox FROM share h WHERE h.kind = 1 AND h.grantee IN ";
+        "o.is_shared <> 0 AND s.mailbox IN "
+        + $"(SELECT h.mailbox FROM share h WHERE h.kind = {ShareSql.Membership} AND h.grantee IN ";
 
     /// <summary>Lists what is recorded under the person.</summary>
     public ValueTask<SetUpItem[]> ListAsync(AccountRecord person, CancellationToken cancellationToken) =>

@@ -37,6 +37,10 @@ internal sealed class TerminationStore(ISqlEngine engine, RemovedKeeping keeping
 
     private const string FindDue = $"SELECT tenant FROM termination WHERE {IsDue} ORDER BY since LIMIT 1";
 
+    private const string FindIfDue = $"SELECT tenant FROM termination WHERE tenant = $2 AND {IsDue}";
+
+    private const string Undo = "DELETE FROM termination WHERE tenant = $1 AND since >= 0 RETURNING was_suspended";
+
     // An undo deletes this row unless it has been changed, so only one of the two succeeds.
     private const string Begin = "UPDATE termination SET since = $3 WHERE tenant = $2 AND since <= $1";
 
@@ -60,9 +64,14 @@ internal sealed class TerminationStore(ISqlEngine engine, RemovedKeeping keeping
     {
         var since = await engine.ReadAsync(session => session.NumberAsync(Since, tenant.Value), cancellationToken)
             .ConfigureAwait(false);
-        if (since is null or Erasing)
+        if (since is null)
         {
-            return since is null ? null : new(RestorableUntil: null);
+            return null;
+        }
+
+        if (since == Erasing)
+        {
+            return new(RestorableUntil: null);
         }
 
         var due = DateTimeOffset.FromUnixTimeMilliseconds(since.Value) + keeping.AccountsFor;
@@ -73,34 +82,17 @@ internal sealed class TerminationStore(ISqlEngine engine, RemovedKeeping keeping
     /// <summary>A repeated call writes nothing, and so does not extend the time.</summary>
     public Task TerminateAsync(TenantId tenant, bool forGood, CancellationToken cancellationToken)
     {
-        var since = forGood || keeping.AccountsFor <= TimeSpan.Zero
-            ? Erasing : time.GetUtcNow().ToUnixTimeMilliseconds();
+        var erasesNow = forGood || keeping.AccountsFor <= TimeSpan.Zero;
+        var since = erasesNow ? Erasing : time.GetUtcNow().ToUnixTimeMilliseconds();
         return engine.ChangeAsync(
-            DirectoryScope.Of(tenant),
-            async session => await session.RunAsync(Insert, tenant.Value, since).ConfigureAwait(false) > 0
-                && await session.RunAsync(Suspend, tenant.Value, 1L).ConfigureAwait(false) > 0,
+            DirectoryScope.Of(tenant), session => TerminateAsync(session, tenant, since),
             isChanged => isChanged ? ChangeNotice.Of(tenant) : default, cancellationToken);
     }
 
     /// <returns>Conflict if the erasure has begun.</returns>
     public Task<DirectoryChange> RestoreAsync(TenantId tenant, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
-            DirectoryScope.Of(tenant), ChangeNotice.Of(tenant),
-            async session =>
-            {
-                if (await session.NumberAsync(
-                    "DELETE FROM termination WHERE tenant = $1 AND since >= 0 RETURNING was_suspended", tenant.Value)
-                    .ConfigureAwait(false) is not { } wasSuspended)
-                {
-                    return await session.FindTenantAsync(tenant).ConfigureAwait(false) is null
-                        ? DirectoryChange.NotFound
-                        : await session.NumberAsync(Since, tenant.Value).ConfigureAwait(false) is null
-                            ? DirectoryChange.Done : DirectoryChange.Conflict;
-                }
-
-                _ = await HostLockStore.PauseExpiryAsync(session, tenant, time.GetUtcNow()).ConfigureAwait(false);
-                return await session.ChangeRowAsync(Suspend, tenant.Value, wasSuspended).ConfigureAwait(false);
-            },
+            DirectoryScope.Of(tenant), ChangeNotice.Of(tenant), session => RestoreAsync(session, tenant),
             cancellationToken);
 
     /// <summary>Returns a tenant that is due and can no longer be restored, or null.</summary>
@@ -108,10 +100,16 @@ internal sealed class TerminationStore(ISqlEngine engine, RemovedKeeping keeping
     {
         var before = await ErasurePause
             .FindDueTimeAsync(engine, time.GetUtcNow(), keeping.AccountsFor, cancellationToken).ConfigureAwait(false);
-        return await engine.ReadAsync(session => session.NumberAsync(FindDue, before), cancellationToken)
-                .ConfigureAwait(false) is { } id
-            && await engine.WriteAsync(session => session.RunAsync(Begin, before, id, Erasing), cancellationToken)
-                .ConfigureAwait(false) > 0 ? new TenantId(id) : null;
+        var due = await engine.ReadAsync(session => session.NumberAsync(FindDue, before), cancellationToken)
+            .ConfigureAwait(false);
+        if (due is not { } id)
+        {
+            return null;
+        }
+
+        var begun = await engine.WriteAsync(session => session.RunAsync(Begin, before, id, Erasing), cancellationToken)
+            .ConfigureAwait(false);
+        return begun > 0 ? new TenantId(id) : null;
     }
 
     /// <summary>Removes a part of that tenant. <see cref="RemovedStore"/> erases the mailboxes.</summary>
@@ -119,23 +117,59 @@ internal sealed class TerminationStore(ISqlEngine engine, RemovedKeeping keeping
     {
         using var audit = AuditScope.Empty(actor);
         _ = await engine.ChangeAsync(
-            DirectoryScope.Of(tenant),
-            async session => await session.NumberAsync(
-                    $"SELECT tenant FROM termination WHERE tenant = $2 AND {IsDue}", Erasing, tenant.Value)
-                .ConfigureAwait(false) is null ? default(ChangeNotice)
-                : await EraseBatchAsync(session, tenant, audit).ConfigureAwait(false),
-            static notice => notice, cancellationToken).ConfigureAwait(false);
+            DirectoryScope.Of(tenant), session => EraseBatchAsync(session, tenant, audit), static notice => notice,
+            cancellationToken).ConfigureAwait(false);
+    }
+
+    private static async ValueTask<bool> TerminateAsync(ISqlSession session, TenantId tenant, long since)
+    {
+        var written = await session.RunAsync(Insert, tenant.Value, since).ConfigureAwait(false);
+        if (written == 0)
+        {
+            return false;
+        }
+
+        var suspended = await session.RunAsync(Suspend, tenant.Value, 1L).ConfigureAwait(false);
+        return suspended > 0;
+    }
+
+    private async ValueTask<DirectoryChange> RestoreAsync(ISqlSession session, TenantId tenant)
+    {
+        if (await session.NumberAsync(Undo, tenant.Value).ConfigureAwait(false) is { } wasSuspended)
+        {
+            _ = await HostLockStore.PauseExpiryAsync(session, tenant, time.GetUtcNow()).ConfigureAwait(false);
+            return await session.ChangeRowAsync(Suspend, tenant.Value, wasSuspended).ConfigureAwait(false);
+        }
+
+        if (await session.FindTenantAsync(tenant).ConfigureAwait(false) is null)
+        {
+            return DirectoryChange.NotFound;
+        }
+
+        // A row that the undo has left is being erased.
+        var since = await session.NumberAsync(Since, tenant.Value).ConfigureAwait(false);
+        return since is null ? DirectoryChange.Done : DirectoryChange.Conflict;
     }
 
     private static async ValueTask<ChangeNotice> EraseBatchAsync(ISqlSession session, TenantId tenant, AuditScope audit)
     {
+        if (await session.NumberAsync(FindIfDue, Erasing, tenant.Value).ConfigureAwait(false) is null)
+        {
+            return default;
+        }
+
         if (await session.ListDomainsAsync(tenant, "", 1).ConfigureAwait(false) is [var domain])
         {
             var accounts = await session.NumbersAsync(
                 "SELECT id FROM account WHERE domain = $1 LIMIT $2", domain.Id.Value, BatchRows).ConfigureAwait(false);
             await RemovedAccounts.HideAsync(session, domain, accounts.Sort(), Erasing).ConfigureAwait(false);
-            if (accounts.Length < BatchRows
-                && !await RunFirstAsync(session, s_batchesOfDomain, domain.Id.Value).ConfigureAwait(false))
+            var hasMore = accounts.Length >= BatchRows;
+            if (!hasMore)
+            {
+                hasMore = await RunFirstAsync(session, s_batchesOfDomain, domain.Id.Value).ConfigureAwait(false);
+            }
+
+            if (!hasMore)
             {
                 await RemovedDomains.HideAsync(session, domain, Erasing).ConfigureAwait(false);
                 _ = await RemovedDomains.EraseAsync(session, domain.Id.Value).ConfigureAwait(false);

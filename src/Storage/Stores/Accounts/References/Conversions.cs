@@ -56,13 +56,15 @@ internal static class Conversions
         });
 
     public static readonly Conversion Shares = new(
-        new(new("member", "Members", "They lose their access."), ShareSql.Identifier, Given + "s.kind = 1", "share s")
+        new(
+            new("member", "Members", "They lose their access."), ShareSql.Identifier,
+            $"{Given}s.kind = {ShareSql.Membership}", "share s")
         {
-            Ends = ["DELETE FROM share WHERE mailbox = ANY ($1) AND kind = 1"],
+            Ends = [$"DELETE FROM share WHERE mailbox = ANY ($1) AND kind = {ShareSql.Membership}"],
         },
         new(
             new("share", "Shares", "They stay, and include what arrives from now on."),
-            $"s.name || ' with ' || {ShareSql.Identifier}", Given + "s.kind <> 1", "share s"),
+            $"s.name || ' with ' || {ShareSql.Identifier}", $"{Given}s.kind <> {ShareSql.Membership}", "share s"),
         new(
             new("received-share", "Rights in other mailboxes", ForUser), "u.local_part || '@' || e.name",
             "s.grantee = o.id AND u.id = s.mailbox AND u.tenant + 0 = o.tenant AND e.id = u.domain", "share s",

@@ -14,12 +14,16 @@ internal sealed class MailboxProtocolStore(ISqlEngine engine)
     public const string ImapOff = "off";
 
     // Recent logins cover the time before the classifier was turned on, and nodes of version 0.7.0.
-    private const string Uses =
-        "SELECT mailbox, protocol, at FROM mailbox_protocol WHERE mailbox = ANY ($1) UNION ALL "
-        + "SELECT account, protocol, at FROM recent_login WHERE account = ANY ($1) AND protocol IN ('imap', 'pop3') "
-        + $"UNION ALL SELECT a.id, '{ImapOff}', 0 FROM account a JOIN tenant t ON t.id = a.tenant "
-        + $"WHERE a.id = ANY ($1) AND ({SwitchSql.OfAccount} & 1) <> 0 "
-        + $"AND (({SwitchSql.OfAccount} | {SwitchSql.JmapWithImap}) & 512) <> 0";
+    private const string Uses = $"""
+        SELECT mailbox, protocol, at FROM mailbox_protocol WHERE mailbox = ANY ($1)
+        UNION ALL SELECT account, protocol, at FROM recent_login
+        WHERE account = ANY ($1) AND protocol IN ('imap', 'pop3')
+        UNION ALL SELECT a.id, '{ImapOff}', 0 FROM account a JOIN tenant t ON t.id = a.tenant
+        WHERE a.id = ANY ($1) AND {ImapIsOff} AND {JmapIsOff}
+        """;
+
+    private const string ImapIsOff = $"({SwitchSql.OfAccount} & {SwitchBits.Imap}) <> 0";
+    private const string JmapIsOff = $"(({SwitchSql.OfAccount} | {SwitchSql.JmapWithImap}) & {SwitchBits.Jmap}) <> 0";
 
     /// <summary>All nodes write in the same order, so that their transactions cannot deadlock.</summary>
     public Task AddAsync(IEnumerable<ProtocolUse> uses, CancellationToken cancellationToken) =>
