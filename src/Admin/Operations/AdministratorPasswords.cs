@@ -25,7 +25,9 @@ internal sealed class AdministratorPasswords(AccountOptions options) : IDisposab
     {
         lock (_gate)
         {
-            if (_slots.Count(tenant.Equals) >= SlotsMax - _slots.Count)
+            var taken = _slots.Count(tenant.Equals);
+            var free = SlotsMax - _slots.Count;
+            if (taken >= free)
             {
                 return false;
             }
@@ -57,13 +59,18 @@ internal sealed class AdministratorPasswords(AccountOptions options) : IDisposab
         var padding = PaddingFor(keys, options.AdministratorIterations);
         if (keys is not null && ScramSha256.Matches(keys, password))
         {
-            return padding == 0 ? keys
-                : ScramSha256.Derive(password, keys.Salt.AsSpan(), options.AdministratorIterations);
+            if (padding == 0)
+            {
+                return keys;
+            }
+
+            return ScramSha256.Derive(password, keys.Salt.AsSpan(), options.AdministratorIterations);
         }
 
         if (padding > 0)
         {
-            _ = ScramSha256.Matches(new([.. new byte[PasswordHasher.SaltOctets]], padding, [], []), password);
+            var decoy = new ScramKeys([.. new byte[PasswordHasher.SaltOctets]], padding, [], []);
+            _ = ScramSha256.Matches(decoy, password);
         }
 
         return null;

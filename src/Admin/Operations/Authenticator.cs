@@ -51,6 +51,9 @@ internal sealed record Login(long Id, long Stamp, Caller Caller, SecondStep Step
 internal sealed class Authenticator(
     AdministratorStore administrators, AdministratorPasswords passwords, PasswordVerifier verifier, ISqlEngine engine)
 {
+    /// <summary>No address is longer (RFC 5321 §4.5.3.1).</summary>
+    private const int NameLengthMax = 320;
+
     /// <summary>The refusal for a wrong password, an unknown name and a suspended user alike.</summary>
     public static readonly Refusal Wrong =
         new(RefusalKind.Forbidden, "Login failed", "The name or the password is wrong.");
@@ -65,8 +68,8 @@ internal sealed class Authenticator(
     public async Task<Outcome<Login>> VerifyAsync(string name, string password, CancellationToken cancellationToken)
     {
         name = name.Trim();
-        if (name.Length is 0 or > 320 || PasswordText.HasControl(name)
-            || password.Length is 0 or > PasswordText.LengthMax)
+        var isNameValid = name.Length is > 0 and <= NameLengthMax && !PasswordText.HasControl(name);
+        if (!isNameValid || password.Length is 0 or > PasswordText.LengthMax)
         {
             return Wrong;
         }
@@ -80,27 +83,7 @@ internal sealed class Authenticator(
 
         try
         {
-            var administrator = await administrators.FindAsync(name, cancellationToken);
-            if (administrator?.PasswordProblem is { } problem)
-            {
-                return s_unavailable with { Detail = problem };
-            }
-
-            var stored = Of(administrator) is null ? null : administrator!.Keys;
-            if (stored is not null
-                && await passwords.CheckAsync(queue, stored, password, cancellationToken) is { } keys)
-            {
-                return Of(await RaiseAsync(administrator!, keys, cancellationToken))!;
-            }
-
-            // Every failure includes one check at an administrator's cost. A user's success needs none.
-            var user = await VerifyUserAsync(name, password, cancellationToken);
-            if (user.IsRefused && stored is null)
-            {
-                _ = await passwords.CheckAsync(queue, null, password, cancellationToken);
-            }
-
-            return user;
+            return await VerifyInSlotAsync(queue, name, password, cancellationToken);
         }
         finally
         {
@@ -108,13 +91,48 @@ internal sealed class Authenticator(
         }
     }
 
+    private async Task<Outcome<Login>> VerifyInSlotAsync(
+        TenantId queue, string name, string password, CancellationToken cancellationToken)
+    {
+        var administrator = await administrators.FindAsync(name, cancellationToken);
+        if (administrator?.PasswordProblem is { } problem)
+        {
+            return s_unavailable with { Detail = problem };
+        }
+
+        var stored = Of(administrator) is null ? null : administrator!.Keys;
+        if (stored is not null)
+        {
+            var keys = await passwords.CheckAsync(queue, stored, password, cancellationToken);
+            if (keys is not null)
+            {
+                var raised = await RaiseAsync(administrator!, keys, cancellationToken);
+                return Of(raised)!;
+            }
+        }
+
+        // Every failure includes one check at an administrator's cost. A user's success needs none.
+        var user = await VerifyUserAsync(name, password, cancellationToken);
+        if (user.IsRefused && stored is null)
+        {
+            _ = await passwords.CheckAsync(queue, null, password, cancellationToken);
+        }
+
+        return user;
+    }
+
     private async Task<AdministratorRow> RaiseAsync(AdministratorRow row, ScramKeys keys, CancellationToken stop)
     {
+        if (keys.Iterations <= row.Keys.Iterations)
+        {
+            return row;
+        }
+
         try
         {
             using var bookkeeping = new Bookkeeping();
-            return keys.Iterations > row.Keys.Iterations && await administrators.RaiseAsync(row, keys, stop)
-                ? row with { Keys = keys } : row;
+            var isRaised = await administrators.RaiseAsync(row, keys, stop);
+            return isRaised ? row with { Keys = keys } : row;
         }
         catch (StoreUnavailableException)
         {
@@ -126,52 +144,94 @@ internal sealed class Authenticator(
     private async Task<Outcome<Login>> VerifyUserAsync(
         string name, string password, CancellationToken cancellationToken)
     {
-        return await verifier.CheckAsync(
-            new SaslStep.CheckPassword("", name, password), isConsole: true, cancellationToken) switch
+        var step = new SaslStep.CheckPassword("", name, password);
+        var answer = await verifier.CheckAsync(step, isConsole: true, cancellationToken);
+        if (answer is SaslAnswer.Unavailable)
         {
-            SaslAnswer.PasswordAccepted accepted
-                when await FindAsync(accepted.Identity.Account.Value, cancellationToken) is { } user => user,
-            SaslAnswer.Unavailable => s_unavailable,
-            _ => Wrong,
-        };
+            return s_unavailable;
+        }
+
+        if (answer is not SaslAnswer.PasswordAccepted accepted)
+        {
+            return Wrong;
+        }
+
+        var user = await FindAsync(accepted.Identity.Account.Value, cancellationToken);
+        return user is null ? Wrong : user;
     }
 
     /// <summary>Reads the current state. Returns null if the person is removed, suspended or has no login.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async Task<Login?> FindAsync(long id, CancellationToken cancellationToken) => id < 0
-        ? Of(await administrators.FindAsync(-id, cancellationToken))
-        : Of(await engine.ReadAsync(session => session.FindAccountAsync(new AccountId(id)), cancellationToken));
-
-    private static Login? Of(AdministratorRow? row) => row is not { CanLogIn: true } ? null : new(
-        -row.Id, Stamp(SessionStamps.Of(row.Keys), row.PasswordProblem),
-        new Caller((Role)row.Role, row.Tenant, row.Name)
+    public async Task<Login?> FindAsync(long id, CancellationToken cancellationToken)
+    {
+        var isAdministrator = id < 0;
+        if (isAdministrator)
         {
-            Administrator = row.Id, Maker = row.Name, User = row.User, IsLockedByHost = row.IsTenantLocked,
-        },
-        Step(row.HasSecondFactor, row.TenantRequiresSecondFactor))
-    {
-        ProviderSubject = row.ProviderSubject,
-        PermanentId = row.PermanentId,
-        VoidBefore = row.VoidBefore,
-    };
+            return Of(await administrators.FindAsync(-id, cancellationToken));
+        }
 
-    private static Login? Of(AccountRecord? user) => user is not { Suspended: false, HasNoLogin: false } ? null : new(
-        user.Id.Value,
-        Stamp(SessionStamps.Of(user), user.PasswordProblem),
-        new Caller(Role.User, user.Tenant, user.Address) { Account = user.Id, IsLockedByHost = user.IsLocked },
-        Step(user.HasSecondFactor, user.TenantRequiresSecondFactor), user.MustChangePassword)
+        return Of(await engine.ReadAsync(session => session.FindAccountAsync(new AccountId(id)), cancellationToken));
+    }
+
+    private static Login? Of(AdministratorRow? row)
     {
-        ProviderSubject = user.ProviderSubject,
-        PermanentId = user.PermanentId,
-        Languages = (user.Language, user.BrowserLanguage, user.TenantLanguage),
-        VoidBefore = user.VoidBefore,
-        RequiresProvider = user.RequiresProvider,
-    };
+        if (row is not { CanLogIn: true })
+        {
+            return null;
+        }
+
+        var stamp = Stamp(SessionStamps.Of(row.Keys), row.PasswordProblem);
+        var caller = new Caller((Role)row.Role, row.Tenant, row.Name)
+        {
+            Administrator = row.Id,
+            Maker = row.Name,
+            User = row.User,
+            IsLockedByHost = row.IsTenantLocked,
+        };
+        var step = Step(row.HasSecondFactor, row.TenantRequiresSecondFactor);
+        return new Login(-row.Id, stamp, caller, step)
+        {
+            ProviderSubject = row.ProviderSubject,
+            PermanentId = row.PermanentId,
+            VoidBefore = row.VoidBefore,
+        };
+    }
+
+    private static Login? Of(AccountRecord? user)
+    {
+        if (user is null || user.Suspended || user.HasNoLogin)
+        {
+            return null;
+        }
+
+        var stamp = Stamp(SessionStamps.Of(user), user.PasswordProblem);
+        var caller = new Caller(Role.User, user.Tenant, user.Address)
+        {
+            Account = user.Id,
+            IsLockedByHost = user.IsLocked,
+        };
+        var step = Step(user.HasSecondFactor, user.TenantRequiresSecondFactor);
+        return new Login(user.Id.Value, stamp, caller, step, user.MustChangePassword)
+        {
+            ProviderSubject = user.ProviderSubject,
+            PermanentId = user.PermanentId,
+            Languages = (user.Language, user.BrowserLanguage, user.TenantLanguage),
+            VoidBefore = user.VoidBefore,
+            RequiresProvider = user.RequiresProvider,
+        };
+    }
 
     /// <summary>A node without the master key must not end sessions that other nodes can serve.</summary>
     private static long Stamp(long stamp, string? problem) =>
         problem == SecretProtector.NoKey ? throw new StoreUnavailableException(problem) : stamp;
 
-    private static SecondStep Step(bool hasFactor, bool isRequired) =>
-        hasFactor ? SecondStep.Verify : isRequired ? SecondStep.Enrol : SecondStep.None;
+    private static SecondStep Step(bool hasFactor, bool isRequired)
+    {
+        if (hasFactor)
+        {
+            return SecondStep.Verify;
+        }
+
+        return isRequired ? SecondStep.Enrol : SecondStep.None;
+    }
 }

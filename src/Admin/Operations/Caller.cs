@@ -85,31 +85,44 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
     /// <summary>Returns null if the caller has the permission. Every operation calls this first.</summary>
     public Refusal? Require(Permission permission)
     {
-        var isGranted = permission switch
+        if (!RoleGrants(permission))
         {
-            Permission.ReadMailbox or Permission.ResetPassword => true,
-            Permission.ChangeMailbox => Role != Role.HelpDesk,
-            Permission.ReadTenant => Role >= Role.HelpDesk,
-            Permission.ChangeTenant or Permission.ReadAccess or Permission.GrantMasterLogin =>
-                Role >= Role.TenantAdministrator,
-            Permission.ReadHost => Role >= Role.HelpDesk && Tenant is null,
-            _ => IsHost,
-        };
-        if (!isGranted)
-        {
-            return permission is Permission.ReadHost or Permission.ChangeHost
-                ? Refusal.HostOnly : Refusal.Forbidden($"The role {Role.Name()} cannot do this.");
+            var isHostOnly = permission is Permission.ReadHost or Permission.ChangeHost;
+            return isHostOnly ? Refusal.HostOnly : Refusal.Forbidden($"The role {Role.Name()} cannot do this.");
         }
 
-        return RequireApiScope() ?? (CanWrite || permission
-            is Permission.ReadMailbox or Permission.ReadTenant or Permission.ReadAccess or Permission.ReadHost
-            ? null : s_readOnly);
+        if (RequireApiScope() is { } refusal)
+        {
+            return refusal;
+        }
+
+        if (!CanWrite && !OnlyReads(permission))
+        {
+            return s_readOnly;
+        }
+
+        return null;
     }
 
-    public Refusal? RequireApiScope() => IsForScimOnly ? Refusal.Forbidden("This token works only for SCIM.")
-        : IsLockedByHost ? Locked("Your provider has locked this account.")
-        : IsStopped ? Refusal.Forbidden($"This token is stopped, because its maker {Maker} was locked. Add a new one.")
-        : null;
+    public Refusal? RequireApiScope()
+    {
+        if (IsForScimOnly)
+        {
+            return Refusal.Forbidden("This token works only for SCIM.");
+        }
+
+        if (IsLockedByHost)
+        {
+            return Locked("Your provider has locked this account.");
+        }
+
+        if (IsStopped)
+        {
+            return Refusal.Forbidden($"This token is stopped, because its maker {Maker} was locked. Add a new one.");
+        }
+
+        return null;
+    }
 
     /// <summary>
     /// Refuses a token that would expire before the access that it creates. Every operation calls this that can yield
@@ -121,14 +134,29 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
         Expires is null || until <= Expires ? null : Refusal.Forbidden($"A token that expires cannot {action}.");
 
     /// <summary>Refuses a caller who could gain a master login by replacing this user's credentials.</summary>
-    public Refusal? RequireForCredentials(AccountRecord user) =>
-        !user.IsMaster || Account == user.Id || May(Permission.GrantMasterLogin) ? null
-        : Refusal.Forbidden($"{user.Address} has a master login, so only an administrator can change its credentials.");
+    public Refusal? RequireForCredentials(AccountRecord user)
+    {
+        var isOwnAccount = Account == user.Id;
+        if (!user.IsMaster || isOwnAccount || May(Permission.GrantMasterLogin))
+        {
+            return null;
+        }
+
+        return Refusal.Forbidden(
+            $"{user.Address} has a master login, so only an administrator can change its credentials.");
+    }
 
     /// <summary>Refuses a tenant's staff the contents of a locked mailbox, and whatever frees its address.</summary>
     /// <param name="locked">The address of such a mailbox among those that are affected, or null.</param>
-    public Refusal? RequireUnlocked(string? locked) => locked is null || Tenant is null ? null
-        : Locked($"The host has locked {locked}, so only the host can read, export, rename or remove it.");
+    public Refusal? RequireUnlocked(string? locked)
+    {
+        if (locked is null || Tenant is null)
+        {
+            return null;
+        }
+
+        return Locked($"The host has locked {locked}, so only the host can read, export, rename or remove it.");
+    }
 
     /// <inheritdoc cref="RequireUnlocked(string?)"/>
     public Refusal? RequireUnlocked(AccountRecord? user) =>
@@ -166,6 +194,27 @@ internal sealed record Caller(Role Role, TenantId? Tenant, string Name)
 
     private static Refusal Locked(string detail) => Refusal.Forbidden(detail) with { Code = ErrorCodes.Locked };
 
-    private Refusal? RefuseLockout(bool isOwn) => !isOwn ? null
-        : Refusal.Conflict("This would lock you out", $"{User} is your own mailbox. Ask another administrator.");
+    private static bool OnlyReads(Permission permission) =>
+        permission is Permission.ReadMailbox or Permission.ReadTenant or Permission.ReadAccess or Permission.ReadHost;
+
+    private bool RoleGrants(Permission permission) => permission switch
+    {
+        Permission.ReadMailbox or Permission.ResetPassword => true,
+        Permission.ChangeMailbox => Role != Role.HelpDesk,
+        Permission.ReadTenant => Role >= Role.HelpDesk,
+        Permission.ChangeTenant or Permission.ReadAccess or Permission.GrantMasterLogin =>
+            Role >= Role.TenantAdministrator,
+        Permission.ReadHost => Role >= Role.HelpDesk && Tenant is null,
+        _ => IsHost,
+    };
+
+    private Refusal? RefuseLockout(bool isOwn)
+    {
+        if (!isOwn)
+        {
+            return null;
+        }
+
+        return Refusal.Conflict("This would lock you out", $"{User} is your own mailbox. Ask another administrator.");
+    }
 }

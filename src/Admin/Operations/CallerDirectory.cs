@@ -26,28 +26,57 @@ internal sealed class CallerDirectory(IDirectoryStore directory, ITenantStore te
         new(caller.Require(permission), "mailbox", address, () => FindUserAsync(caller, address, cancellationToken));
 
     public async ValueTask<TenantState?> FindTenantAsync(
-        Caller caller, string name, CancellationToken cancellationToken) =>
-        !name.Contains('\0') && await tenants.FindAsync(name, cancellationToken) is { } found
-        && caller.Manages(found.Id) ? found : null;
+        Caller caller, string name, CancellationToken cancellationToken)
+    {
+        if (name.Contains('\0'))
+        {
+            return null;
+        }
+
+        var found = await tenants.FindAsync(name, cancellationToken);
+        return found is not null && caller.Manages(found.Id) ? found : null;
+    }
 
     public async ValueTask<DomainRecord?> FindDomainAsync(
-        Caller caller, string name, CancellationToken cancellationToken) =>
-        await directory.FindDomainAsync(name, cancellationToken) is { } found && caller.Manages(found.Tenant)
-            ? found : null;
+        Caller caller, string name, CancellationToken cancellationToken)
+    {
+        var found = await directory.FindDomainAsync(name, cancellationToken);
+        return found is not null && caller.Manages(found.Tenant) ? found : null;
+    }
 
     public async ValueTask<AccountRecord?> FindUserAsync(
-        Caller caller, string address, CancellationToken cancellationToken) =>
-        MailAddressText.TrySplit(address, out var localPart, out var domain, out _)
-        && await directory.FindAccountAsync(localPart, domain, cancellationToken) is { } found
-        && caller.Manages(found) ? found : null;
+        Caller caller, string address, CancellationToken cancellationToken)
+    {
+        if (!MailAddressText.TrySplit(address, out var localPart, out var domain, out _))
+        {
+            return null;
+        }
+
+        var found = await directory.FindAccountAsync(localPart, domain, cancellationToken);
+        return found is not null && caller.Manages(found) ? found : null;
+    }
 
     /// <summary>Refuses an order that names a terminated tenant or one of its domains.</summary>
     public async ValueTask<Refusal?> RefuseTerminatedAsync(
-        Caller caller, string? tenant, string? domain, CancellationToken cancel) =>
-        (tenant is null ? null
-            : Refusal.IfTerminated((await FindTenantAsync(caller, tenant, cancel))?.Lock, tenant))
-        ?? (domain is null ? null : Refusal.IfTerminated(
-            (await FindDomainAsync(caller, domain, cancel))?.TenantLock, domain));
+        Caller caller, string? tenant, string? domain, CancellationToken cancel)
+    {
+        if (tenant is not null)
+        {
+            var foundTenant = await FindTenantAsync(caller, tenant, cancel);
+            if (Refusal.IfTerminated(foundTenant?.Lock, tenant) is { } terminated)
+            {
+                return terminated;
+            }
+        }
+
+        if (domain is null)
+        {
+            return null;
+        }
+
+        var foundDomain = await FindDomainAsync(caller, domain, cancel);
+        return Refusal.IfTerminated(foundDomain?.TenantLock, domain);
+    }
 
     /// <summary>Returns each user once, or refuses the first address that is missing.</summary>
     public async ValueTask<Outcome<AccountRecord[]>> FindUsersAsync(
@@ -73,13 +102,21 @@ internal sealed class CallerDirectory(IDirectoryStore directory, ITenantStore te
     {
         if (name is not null)
         {
-            return await FindTenantAsync(caller, name, cancellationToken) is { } found
-                ? new TenantScope(found.Id, found.Name) : Refusal.NotFound("tenant", name);
+            var named = await FindTenantAsync(caller, name, cancellationToken);
+            return named is null ? Refusal.NotFound("tenant", name) : new TenantScope(named.Id, named.Name);
         }
 
-        return caller.Tenant is not { } own ? new TenantScope(null, null)
-            : await directory.FindTenantAsync(own, cancellationToken) is { } tenant ? new TenantScope(own, tenant.Name)
-            : Refusal.Forbidden("Your tenant was removed.");
+        if (caller.Tenant is not { } own)
+        {
+            return new TenantScope(null, null);
+        }
+
+        if (await directory.FindTenantAsync(own, cancellationToken) is not { } tenant)
+        {
+            return Refusal.Forbidden("Your tenant was removed.");
+        }
+
+        return new TenantScope(own, tenant.Name);
     }
 }
 

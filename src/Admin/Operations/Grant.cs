@@ -6,11 +6,18 @@ internal sealed record Grant(Role Role, TenantScope Tenant)
     private const int NameLengthMax = 254;
 
     /// <summary>The name appears in URLs, so it cannot be a dot segment (RFC 3986 §3.3).</summary>
-    public static Refusal? CheckName(string name) =>
-        name.Length is 0 or > NameLengthMax || name != name.Trim() || name.Any(char.IsControl) || name is "." or ".."
-            ? Refusal.Invalid(
-                "The name", $"Use 1 to {NameLengthMax} characters, no control characters, and no space at either end.")
-            : null;
+    public static Refusal? CheckName(string name)
+    {
+        var hasValidLength = name.Length is > 0 and <= NameLengthMax;
+        var isDotSegment = name is "." or "..";
+        if (!hasValidLength || name != name.Trim() || name.Any(char.IsControl) || isDotSegment)
+        {
+            return Refusal.Invalid(
+                "The name", $"Use 1 to {NameLengthMax} characters, no control characters, and no space at either end.");
+        }
+
+        return null;
+    }
 
     /// <param name="role">The default is tenant administrator if there is a tenant, or else host administrator.</param>
     /// <param name="tenant">The default is the caller's.</param>
@@ -29,17 +36,28 @@ internal sealed record Grant(Role Role, TenantScope Tenant)
         }
 
         var hasTenant = scope.Value.Id is not null;
-        return (role is not null ? RoleText.Parse(role) : hasTenant ? Role.TenantAdministrator : Role.HostAdministrator)
-            switch
+        var defaultRole = hasTenant ? Role.TenantAdministrator : Role.HostAdministrator;
+        var parsed = role is null ? defaultRole : RoleText.Parse(role);
+        if (parsed is not { } wanted)
         {
-            null => Refusal.Invalid("The role", $"Use {RoleText.Forms}."),
-            var wanted when wanted > caller.Role =>
-                Refusal.Forbidden("You cannot grant a stronger role than your own."),
-            Role.HostAdministrator when hasTenant =>
-                Refusal.Invalid("The tenant", "A host administrator has no tenant."),
-            Role.TenantAdministrator when !hasTenant =>
-                Refusal.Invalid("The tenant", "Name the tenant of a tenant administrator."),
-            var wanted => new Grant(wanted.Value, scope.Value),
-        };
+            return Refusal.Invalid("The role", $"Use {RoleText.Forms}.");
+        }
+
+        if (wanted > caller.Role)
+        {
+            return Refusal.Forbidden("You cannot grant a stronger role than your own.");
+        }
+
+        if (wanted == Role.HostAdministrator && hasTenant)
+        {
+            return Refusal.Invalid("The tenant", "A host administrator has no tenant.");
+        }
+
+        if (wanted == Role.TenantAdministrator && !hasTenant)
+        {
+            return Refusal.Invalid("The tenant", "Name the tenant of a tenant administrator.");
+        }
+
+        return new Grant(wanted, scope.Value);
     }
 }

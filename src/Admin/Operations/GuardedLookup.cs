@@ -15,13 +15,45 @@ internal sealed class GuardedLookup<T>(
     public GuardedLookup<T> Validate(Func<Refusal?> check) => new(refusal ?? check(), kind, name, find, admit);
 
     public async Task<Outcome<TResult>> RunAsync<TResult>(Func<T, Task<Outcome<TResult>>> operation)
-        where TResult : class =>
-        refusal ?? (await find() is not { } found ? Refusal.NotFound(kind, name)
-            : await AdmitAsync(found) ?? await operation(found));
+        where TResult : class
+    {
+        if (refusal is not null)
+        {
+            return refusal;
+        }
 
-    public async Task<Refusal?> RunAsync(Func<T, Task<Refusal?>> operation) =>
-        refusal ?? (await find() is not { } found ? Refusal.NotFound(kind, name)
-            : await AdmitAsync(found) ?? await operation(found));
+        if (await find() is not { } found)
+        {
+            return Refusal.NotFound(kind, name);
+        }
+
+        if (await AdmitAsync(found) is { } denied)
+        {
+            return denied;
+        }
+
+        return await operation(found);
+    }
+
+    public async Task<Refusal?> RunAsync(Func<T, Task<Refusal?>> operation)
+    {
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        if (await find() is not { } found)
+        {
+            return Refusal.NotFound(kind, name);
+        }
+
+        if (await AdmitAsync(found) is { } denied)
+        {
+            return denied;
+        }
+
+        return await operation(found);
+    }
 
     /// <summary>Runs an operation that needs nothing but the object.</summary>
     public Task<Outcome<TResult>> SelectAsync<TResult>(Func<T, TResult> view)

@@ -30,26 +30,53 @@ internal sealed class MemberDirectory(CallerDirectory lookup, MailboxOwners owne
         Caller caller, Permission permission, MemberTask task, string address, CancellationToken cancellationToken) =>
         new(caller.Require(permission), "user", address,
             () => lookup.FindUserAsync(Caller.Host, address, cancellationToken),
-            async mailbox => !caller.Manages(mailbox) ? await CheckMemberAsync(caller, mailbox, task, address)
-                : task == MemberTask.Collections ? caller.RequireUnlocked(mailbox) : null);
+            mailbox => AdmitAsync(caller, mailbox, task, address));
+
+    private async ValueTask<Refusal?> AdmitAsync(Caller caller, AccountRecord mailbox, MemberTask task, string address)
+    {
+        if (!caller.Manages(mailbox))
+        {
+            return await CheckMemberAsync(caller, mailbox, task, address);
+        }
+
+        return task == MemberTask.Collections ? caller.RequireUnlocked(mailbox) : null;
+    }
 
     private async Task<Refusal?> CheckMemberAsync(Caller caller, AccountRecord mailbox, MemberTask task, string address)
     {
-        if (!mailbox.IsShared || caller.Account is not { } id || await owners.FindAsync(id.Mailbox) is not { } person)
+        if (!mailbox.IsShared || caller.Account is not { } id)
         {
             return Refusal.NotFound("user", address);
         }
 
-        if ((await delegations.FindRightsAsync(person, mailbox, task.Service)).Has(task.Rights))
+        if (await owners.FindAsync(id.Mailbox) is not { } person)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        var rightsForService = await delegations.FindRightsAsync(person, mailbox, task.Service);
+        if (rightsForService.Has(task.Rights))
         {
             return null;
         }
 
         // Only a member learns the reason.
         var rights = await delegations.FindRightsAsync(person, mailbox, UserSwitches.None);
-        return rights == AccessRights.None ? Refusal.NotFound("user", address) : Refusal.Forbidden(
-            rights.Has(task.Rights) ? $"An administrator has turned this off for you or for {mailbox.Address}."
-            : task.Rights.Has(AccessRights.SendAs) ? "Only members who may write and send can do this."
-            : "Only members who may write can do this.");
+        if (rights == AccessRights.None)
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        if (rights.Has(task.Rights))
+        {
+            return Refusal.Forbidden($"An administrator has turned this off for you or for {mailbox.Address}.");
+        }
+
+        if (task.Rights.Has(AccessRights.SendAs))
+        {
+            return Refusal.Forbidden("Only members who may write and send can do this.");
+        }
+
+        return Refusal.Forbidden("Only members who may write can do this.");
     }
 }
