@@ -1,4 +1,3 @@
-using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
@@ -13,20 +12,29 @@ internal sealed class FormerUserOperations(CallerDirectory lookup, FormerUserSto
     public Task<Outcome<Page<FormerUserView>>> ListAsync(
         Caller caller, string tenant, PageRequest page, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ReadAccess, tenant, cancellationToken).Validate(() => page.Fault)
-        .RunAsync<Page<FormerUserView>>(async found => !page.TryAfterNumber(out var after) ? PageRequest.InvalidAfter
-            : page.Of(
-                await store.ListAsync(found.Id, after, page.RowsToRead, cancellationToken), View,
-                static row => IdentityRules.Text(row.Id)));
+        .RunAsync<Page<FormerUserView>>(async found =>
+        {
+            if (!page.TryAfterNumber(out var after))
+            {
+                return PageRequest.InvalidAfter;
+            }
+
+            var rows = await store.ListAsync(found.Id, after, page.RowsToRead, cancellationToken);
+            return page.Of(rows, View, static row => IdentityRules.Text(row.Id));
+        });
 
     public Task<Refusal?> ForgetAsync(
         Caller caller, string tenant, string address, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeTenant, tenant, cancellationToken).RunAsync(async found =>
         {
             using var audit = caller.Audit("sso.forget", found.Id, address);
-            var change = !MailAddressText.TrySplit(address, out var user, out var domain, out _)
-                ? DirectoryChange.NotFound
-                : await store.ForgetAsync(
-                    found.Id, $"{Folded.LocalPart(user)}@{Folded.Domain(domain)}", cancellationToken);
+            if (!MailAddressText.TrySplit(address, out var user, out var domain, out _))
+            {
+                return Refusal.NotFound("former user", address);
+            }
+
+            var folded = $"{Folded.LocalPart(user)}@{Folded.Domain(domain)}";
+            var change = await store.ForgetAsync(found.Id, folded, cancellationToken);
             return Refusal.From(change, "former user", address);
         });
 

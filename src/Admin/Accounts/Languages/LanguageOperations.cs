@@ -64,7 +64,8 @@ internal sealed class LanguageOperations(CallerDirectory lookup, LanguageStore s
         lookup.Tenant(caller, Permission.ChangeTenant, name, cancel).Validate(() => Check(language))
         .RunAsync(async tenant =>
         {
-            var (old, tag) = (await store.FindAsync(tenant.Id, cancel), mail.Languages.Find(language)?.Tag);
+            var old = await store.FindAsync(tenant.Id, cancel);
+            var tag = mail.Languages.Find(language)?.Tag;
             if (tag == old)
             {
                 return null;
@@ -74,10 +75,16 @@ internal sealed class LanguageOperations(CallerDirectory lookup, LanguageStore s
             return Refusal.From(await store.SetAsync(tenant.Id, tag, cancel), "tenant", name);
         });
 
-    private Refusal? Check(string language) => language is "" || mail.Languages.Find(language) is not null ? null
-        : Refusal.Invalid(
-            "The language",
-            $"Use one of these languages: {string.Join(", ", mail.Languages.All.Select(static each => each.Tag))}.");
+    private Refusal? Check(string language)
+    {
+        if (language is "" || mail.Languages.Find(language) is not null)
+        {
+            return null;
+        }
+
+        var tags = string.Join(", ", mail.Languages.All.Select(static each => each.Tag));
+        return Refusal.Invalid("The language", $"Use one of these languages: {tags}.");
+    }
 
     private LanguageView ViewOf(string? own, params string?[] inherited) => new(
         own ?? "", mail.Languages.Choose([own, .. inherited]).Tag,

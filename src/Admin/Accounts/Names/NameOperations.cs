@@ -8,14 +8,33 @@ namespace MailCluster.Admin.Accounts.Names;
 /// <summary>Manages the full names of users. Colleagues rely on them, so users cannot change their own.</summary>
 internal sealed class NameOperations(CallerDirectory lookup, UserStore users)
 {
-    public static Refusal? Check(string? name) => name is null || PersonName.IsValid(name) ? null
-        : Refusal.Invalid("The name", $"Use at most {PersonName.LengthMax} characters and no control characters.");
+    public static Refusal? Check(string? name)
+    {
+        if (name is null || PersonName.IsValid(name))
+        {
+            return null;
+        }
+
+        return Refusal.Invalid("The name", $"Use at most {PersonName.LengthMax} characters and no control characters.");
+    }
 
     /// <summary>Returns null if the user can be given that name.</summary>
-    public static Refusal? Check(AccountRecord user, string? name) => Check(name)
-        ?? (user.DirectoryKey is null || PersonName.Clean(name) == user.DisplayName ? null : Refusal.Conflict(
-            "The name is kept in a directory",
-            $"Change the name of {user.Address} in the organization's LDAP or Active Directory."));
+    public static Refusal? Check(AccountRecord user, string? name)
+    {
+        if (Check(name) is { } invalid)
+        {
+            return invalid;
+        }
+
+        if (user.DirectoryKey is not null && PersonName.Clean(name) != user.DisplayName)
+        {
+            return Refusal.Conflict(
+                "The name is kept in a directory",
+                $"Change the name of {user.Address} in the organization's LDAP or Active Directory.");
+        }
+
+        return null;
+    }
 
     public Task<Outcome<NameView>> FindAsync(Caller caller, string address, CancellationToken cancellationToken) =>
         lookup.User(caller, Permission.ReadMailbox, address, cancellationToken)

@@ -42,7 +42,8 @@ internal sealed class SearchOperations(
         var limits = new Dictionary<AccountId, long?>();
         foreach (var row in rows)
         {
-            limits[row.Id] = (await quotas.FindAsync(row.Id.Mailbox, cancellationToken))?.Limits.Storage.Value;
+            var quota = await quotas.FindAsync(row.Id.Mailbox, cancellationToken);
+            limits[row.Id] = quota?.Limits.Storage.Value;
         }
 
         var unwritten = logins.Waiting(limits.Keys.ToHashSet())
@@ -62,9 +63,13 @@ internal sealed class SearchOperations(
     {
         using var share = new BulkReads(caller.Tenant);
         var filter = await FilterAsync(caller, request, page, cancellationToken);
-        return filter.IsRefused ? filter.Refusal : page.Of(
-            await search.FindAliasesAsync(filter.Value, cancellationToken),
-            row => new FoundAliasView(row.Address, row.Targets), row => row.Address);
+        if (filter.IsRefused)
+        {
+            return filter.Refusal;
+        }
+
+        var rows = await search.FindAliasesAsync(filter.Value, cancellationToken);
+        return page.Of(rows, row => new FoundAliasView(row.Address, row.Targets), row => row.Address);
     }
 
     public async Task<Outcome<Page<FoundDomainView>>> FindDomainsAsync(
@@ -72,9 +77,14 @@ internal sealed class SearchOperations(
     {
         using var share = new BulkReads(caller.Tenant);
         var filter = await FilterAsync(caller, request, page, cancellationToken);
-        return filter.IsRefused ? filter.Refusal : page.Of(
-            await search.FindDomainsAsync(filter.Value, cancellationToken),
-            row => new FoundDomainView(row.Name, row.Tenant, row.Users, row.Octets), row => row.Name);
+        if (filter.IsRefused)
+        {
+            return filter.Refusal;
+        }
+
+        var rows = await search.FindDomainsAsync(filter.Value, cancellationToken);
+        return page.Of(
+            rows, row => new FoundDomainView(row.Name, row.Tenant, row.Users, row.Octets), row => row.Name);
     }
 
     public async Task<Outcome<Page<FoundTenantView>>> FindTenantsAsync(
@@ -82,8 +92,14 @@ internal sealed class SearchOperations(
     {
         using var share = new BulkReads(caller.Tenant);
         var filter = await FilterAsync(caller, request, page, cancellationToken);
-        return filter.IsRefused ? filter.Refusal : page.Of(
-            await search.FindTenantsAsync(filter.Value, cancellationToken),
+        if (filter.IsRefused)
+        {
+            return filter.Refusal;
+        }
+
+        var rows = await search.FindTenantsAsync(filter.Value, cancellationToken);
+        return page.Of(
+            rows,
             row => new FoundTenantView(
                 row.Name, row.IsSuspended, row.Domains, row.Users, row.UsersMax, row.Octets, row.OctetsMax,
                 row.Lock == HostLock.Locked, row.Lock == HostLock.Terminated),
@@ -100,9 +116,15 @@ internal sealed class SearchOperations(
         }
 
         var now = time.GetUtcNow();
-        var totals = await search.SumAsync(filter.Value.Tenant, (now.Year * 100) + now.Month, cancellationToken);
-        var name = filter.Value.Tenant is { } id
-            ? (await directory.FindTenantAsync(id, cancellationToken))?.Name : null;
+        var yearAndMonth = (now.Year * 100) + now.Month;
+        var totals = await search.SumAsync(filter.Value.Tenant, yearAndMonth, cancellationToken);
+        string? name = null;
+        if (filter.Value.Tenant is { } id)
+        {
+            var found = await directory.FindTenantAsync(id, cancellationToken);
+            name = found?.Name;
+        }
+
         return new TotalsView(
             name, totals.Tenants, totals.Domains, totals.Users, totals.Messages, totals.Octets, totals.Received);
     }
@@ -124,16 +146,25 @@ internal sealed class SearchOperations(
             return Refusal.Invalid("The state", $"Use {UserListRequest.StateForms}.");
         }
 
-        if (selection is not { HasDefaultOrder: true, State: null }
-            && !await search.CanSortAsync(filter, cancellationToken))
+        var sortsOrFilters = !selection.HasDefaultOrder || selection.State is not null;
+        if (sortsOrFilters && !await search.CanSortAsync(filter, cancellationToken))
         {
             return Refusal.Conflict(
                 "There are too many users to sort or filter",
                 $"Choose a tenant or a domain with at most {DirectorySearch.SortedUsersMax} users.");
         }
 
-        return selection.HasDefaultOrder ? selection
-            : page.TryAfterNumber(out var offset) ? selection with { Offset = offset } : PageRequest.InvalidAfter;
+        if (selection.HasDefaultOrder)
+        {
+            return selection;
+        }
+
+        if (!page.TryAfterNumber(out var offset))
+        {
+            return PageRequest.InvalidAfter;
+        }
+
+        return selection with { Offset = offset };
     }
 
     private async Task<Outcome<SearchFilter>> FilterAsync(
@@ -161,9 +192,16 @@ internal sealed class SearchOperations(
             filter = filter with { Tenant = tenant.Id };
         }
 
-        return request.Domain is null ? filter
-            : await lookup.FindDomainAsync(caller, request.Domain, cancellationToken) is { } domain
-                ? filter with { Domain = domain.Id }
-                : Refusal.NotFound("domain", request.Domain);
+        if (request.Domain is null)
+        {
+            return filter;
+        }
+
+        if (await lookup.FindDomainAsync(caller, request.Domain, cancellationToken) is not { } domain)
+        {
+            return Refusal.NotFound("domain", request.Domain);
+        }
+
+        return filter with { Domain = domain.Id };
     }
 }

@@ -13,10 +13,12 @@ internal sealed class TenantOperations(
     CallerDirectory lookup, ITenantStore tenants, ReferenceOperations references, PlanOperations plans,
     PlanWarnings warnings, DailyUsage usage)
 {
+    private const int NameLengthMax = 255;
+
     /// <summary>Returns null if the text can be the name of a tenant.</summary>
     public static Refusal? CheckName(string name) =>
-        name.Trim().Length == 0 || name.Length > 255 || name.Any(char.IsControl)
-            ? Refusal.Invalid("The tenant's name", "Use 1 to 255 characters and no control characters.")
+        name.Trim().Length == 0 || name.Length > NameLengthMax || name.Any(char.IsControl)
+            ? Refusal.Invalid("The tenant's name", $"Use 1 to {NameLengthMax} characters and no control characters.")
             : null;
 
     public async Task<Outcome<Page<TenantView>>> ListAsync(
@@ -29,13 +31,18 @@ internal sealed class TenantOperations(
 
         if (caller.Tenant is null)
         {
-            return page.Of(
-                await tenants.ListAsync(page.After, page.RowsToRead, cancellationToken), View, row => row.Name);
+            var rows = await tenants.ListAsync(page.After, page.RowsToRead, cancellationToken);
+            return page.Of(rows, View, row => row.Name);
         }
 
-        return await lookup.FindScopeAsync(caller, null, cancellationToken) is { Value.Name: { } name }
-            && await lookup.FindTenantAsync(caller, name, cancellationToken) is { } own
-            ? new Page<TenantView>([View(own)], null) : new Page<TenantView>([], null);
+        var scope = await lookup.FindScopeAsync(caller, null, cancellationToken);
+        if (scope.Value?.Name is not { } name)
+        {
+            return new Page<TenantView>([], null);
+        }
+
+        var own = await lookup.FindTenantAsync(caller, name, cancellationToken);
+        return new Page<TenantView>(own is null ? [] : [View(own)], null);
     }
 
     public Task<Outcome<TenantView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
@@ -49,9 +56,12 @@ internal sealed class TenantOperations(
             return refusal;
         }
 
-        var asked = new TenantChange(null, tenant.TotalStorage, tenant.MaxUsers, tenant.Dmarc, tenant.SearchIndex);
-        var terms = await CheckAsync(
-            caller, asked with { Plan = tenant.Plan, MaxDomains = tenant.MaxDomains }, cancellationToken);
+        var asked = new TenantChange(null, tenant.TotalStorage, tenant.MaxUsers, tenant.Dmarc, tenant.SearchIndex)
+        {
+            Plan = tenant.Plan,
+            MaxDomains = tenant.MaxDomains,
+        };
+        var terms = await CheckAsync(caller, asked, cancellationToken);
         if (terms.IsRefused)
         {
             return terms.Refusal;
@@ -65,16 +75,21 @@ internal sealed class TenantOperations(
         using var audit = caller.Audit("tenant.add", null, tenant.Name);
         Record(audit, null, terms.Value).NewTenant = tenant.Name;
         var change = await tenants.AddAsync(tenant.Name, terms.Value, cancellationToken);
-        return Refusal.From(change, "tenant", tenant.Name) is { } failure
-            ? failure : await FindAsync(caller, tenant.Name, cancellationToken);
+        if (Refusal.From(change, "tenant", tenant.Name) is { } failure)
+        {
+            return failure;
+        }
+
+        return await FindAsync(caller, tenant.Name, cancellationToken);
     }
 
     public async Task<Refusal?> ChangeAsync(
         Caller caller, string name, TenantChange change, CancellationToken cancellationToken)
     {
-        if ((await CheckAsync(caller, change, cancellationToken)).Refusal is { } refusal)
+        var check = await CheckAsync(caller, change, cancellationToken);
+        if (check.IsRefused)
         {
-            return refusal;
+            return check.Refusal;
         }
 
         if (await tenants.FindAsync(name, cancellationToken) is not { } found)
@@ -88,39 +103,59 @@ internal sealed class TenantOperations(
         }
 
         using var audit = caller.Audit("tenant.change", found.Id, found.Name);
-        var done = await tenants.ChangeAsync(
-            name,
-            old =>
-            {
-                var terms = Apply(old, change).Value!;
-                Record(audit, old, terms);
-                return terms;
-            },
-            cancellationToken);
-        if (done == DirectoryChange.Done && change.SearchIndex == false)
+        var result = await tenants.ChangeAsync(name, ApplyAndRecord, cancellationToken);
+        if (Refusal.From(result, "tenant", name) is { } failure)
+        {
+            return failure;
+        }
+
+        if (change.SearchIndex == false)
         {
             await tenants.ForgetWordsAsync(found.Id, cancellationToken);
         }
 
-        if (done == DirectoryChange.Done)
-        {
-            await WarnOfPlanAsync(caller, name, change, cancellationToken);
-        }
+        await WarnOfPlanAsync(caller, name, change, cancellationToken);
+        return null;
 
-        return Refusal.From(done, "tenant", name);
+        TenantTerms ApplyAndRecord(TenantTerms old)
+        {
+            var terms = Apply(old, change).Value!;
+            Record(audit, old, terms);
+            return terms;
+        }
     }
 
     /// <summary>Checks the permission and the request, and returns the terms that a new tenant would get.</summary>
     public async Task<Outcome<TenantTerms>> CheckAsync(Caller caller, TenantChange change, CancellationToken cancel)
     {
-        var terms = caller.Require(Permission.ChangeHost) ?? Apply(new TenantTerms(), change);
-        return terms.IsRefused ? terms : await plans.CheckAsync(caller, terms.Value.Plan, cancel) ?? terms;
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
+        var terms = Apply(new TenantTerms(), change);
+        if (terms.IsRefused)
+        {
+            return terms;
+        }
+
+        if (await plans.CheckAsync(caller, terms.Value.Plan, cancel) is { } invalidPlan)
+        {
+            return invalidPlan;
+        }
+
+        return terms;
     }
 
     /// <summary>After a request that names a plan, tells the caller what exceeds the limits.</summary>
     public async Task WarnOfPlanAsync(Caller caller, string name, TenantChange change, CancellationToken cancel)
     {
-        if (change.Plan is not null && await lookup.FindTenantAsync(caller, name, cancel) is { } tenant)
+        if (change.Plan is null)
+        {
+            return;
+        }
+
+        if (await lookup.FindTenantAsync(caller, name, cancel) is { } tenant)
         {
             await warnings.OfTenantAsync(caller, tenant, cancel);
         }
@@ -175,17 +210,26 @@ internal sealed class TenantOperations(
         }
 
         // "none" is stored only as an exception to a plan, so that a later plan applies.
-        limits = terms.Plan is null ? PlanText.WithoutNone(limits) : limits;
+        if (terms.Plan is null)
+        {
+            limits = PlanText.WithoutNone(limits);
+        }
+
         terms = terms with { TotalOctets = limits.Octets, UsersMax = limits.Users, DomainsMax = limits.Domains };
         if (change.Dmarc is not { } dmarc)
         {
             return terms;
         }
 
-        return Enum.GetValues<DmarcAction>()
-            .Where(action => TextOf(action).Equals(dmarc, StringComparison.OrdinalIgnoreCase)).ToArray() is [var found]
-            ? terms with { Dmarc = found }
-            : Refusal.Invalid("The DMARC action", "Use none, junk or refuse.");
+        foreach (var action in Enum.GetValues<DmarcAction>())
+        {
+            if (TextOf(action).Equals(dmarc, StringComparison.OrdinalIgnoreCase))
+            {
+                return terms with { Dmarc = action };
+            }
+        }
+
+        return Refusal.Invalid("The DMARC action", "Use none, junk or refuse.");
     }
 
     private static TenantView View(TenantState row) => new(

@@ -20,8 +20,15 @@ internal sealed class SuspensionOperations(CallerDirectory lookup, SuspensionSto
     /// <summary>Returns the user's own state. <see cref="UserView.Suspended"/> includes that of the tenant.</summary>
     public Task<Outcome<Suspension>> FindAsync(Caller caller, string address, CancellationToken cancel) =>
         lookup.User(caller, Permission.ReadMailbox, address, cancel).RunAsync<Suspension>(async user =>
-            await store.FindAsync(user, cancel) is not Party.None and var holders
-                ? new Suspension(true) { SuspendedBy = NamesOf(holders) } : new Suspension(false));
+        {
+            var holders = await store.FindAsync(user, cancel);
+            if (holders == Party.None)
+            {
+                return new Suspension(false);
+            }
+
+            return new Suspension(true) { SuspendedBy = NamesOf(holders) };
+        });
 
     public async Task<Refusal?> SetAsync(Caller caller, string address, Suspension wanted, CancellationToken cancel)
     {
@@ -30,18 +37,29 @@ internal sealed class SuspensionOperations(CallerDirectory lookup, SuspensionSto
             return await ChangeAsync(caller, address, null, isSuspended: false, cancel);
         }
 
-        var party = wanted.Party is null ? caller.Party
-            : Array.Find(Enum.GetValues<Party>(), one => one.Name() == wanted.Party);
-        return caller.Require(party == caller.Party ? Permission.ChangeTenant : Permission.ChangeHost)
-            ?? (party == Party.None || (wanted.Suspended && party is not (Party.Host or Party.Tenant))
-                ? Refusal.Invalid("The party", "Use host or tenant. To resume, directory and provider work too.")
-                : await SetOwnAsync(caller, address, party, wanted.Suspended, cancel));
+        var party = wanted.Party is null ? caller.Party : ParseParty(wanted.Party);
+        var permission = party == caller.Party ? Permission.ChangeTenant : Permission.ChangeHost;
+        if (caller.Require(permission) is { } denied)
+        {
+            return denied;
+        }
+
+        var canSuspend = party is Party.Host or Party.Tenant;
+        if (party == Party.None || (wanted.Suspended && !canSuspend))
+        {
+            return Refusal.Invalid("The party", "Use host or tenant. To resume, directory and provider work too.");
+        }
+
+        return await SetOwnAsync(caller, address, party, wanted.Suspended, cancel);
     }
 
     /// <summary>Changes the value of a party for which the caller acts, and no other.</summary>
     public Task<Refusal?> SetOwnAsync(
         Caller caller, string address, Party party, bool isSuspended, CancellationToken cancel) =>
         ChangeAsync(caller, address, party, isSuspended, cancel);
+
+    /// <summary>Returns <see cref="Party.None"/> for an unknown name.</summary>
+    private static Party ParseParty(string name) => Array.Find(Enum.GetValues<Party>(), one => one.Name() == name);
 
     private static string[] NamesOf(Party parties) => Array.ConvertAll(parties.Each(), Parties.Name);
 
@@ -64,21 +82,46 @@ internal sealed class SuspensionOperations(CallerDirectory lookup, SuspensionSto
                 return Refusal.NotFound("user", address);
             }
 
-            var stays = isSuspended || after == Party.None ? null
-                : $"{user.Address} stays suspended by {Describe(NamesOf(after))}.";
-            if (stays is not null && party is null && before == after)
+            if (!isSuspended && after != Party.None)
             {
-                return Suspensions.InForce(after) == Party.Host
-                    ? Refusal.Forbidden(
-                        $"The host has suspended {user.Address}, so only the host can resume this user.")
-                    : Refusal.Conflict("Another party has suspended the user", $"{stays} Activate the user there.");
+                var stays = $"{user.Address} stays suspended by {Describe(NamesOf(after))}.";
+                if (party is null && before == after)
+                {
+                    return RefuseResume(user.Address, after, stays);
+                }
+
+                caller.Warn(stays);
             }
 
-            var others = before & ~after & ~((party ?? caller.Party) | Party.Unrecorded);
-            caller.Warn(stays);
-            caller.Warn(others == Party.None ? null
-                : $"This has lifted the suspension of {user.Address} by {Describe(NamesOf(others))}."
-                    + (others.HasFlag(Party.Directory) ? " The next sync may suspend the user again." : ""));
+            var lifted = before & ~after;
+            var expected = (party ?? caller.Party) | Party.Unrecorded;
+            WarnOfLifted(caller, user.Address, lifted & ~expected);
             return null;
         });
+
+    private static Refusal RefuseResume(string address, Party holders, string stays)
+    {
+        if (Suspensions.InForce(holders) == Party.Host)
+        {
+            return Refusal.Forbidden($"The host has suspended {address}, so only the host can resume this user.");
+        }
+
+        return Refusal.Conflict("Another party has suspended the user", $"{stays} Activate the user there.");
+    }
+
+    private static void WarnOfLifted(Caller caller, string address, Party others)
+    {
+        if (others == Party.None)
+        {
+            return;
+        }
+
+        var warning = $"This has lifted the suspension of {address} by {Describe(NamesOf(others))}.";
+        if (others.HasFlag(Party.Directory))
+        {
+            warning += " The next sync may suspend the user again.";
+        }
+
+        caller.Warn(warning);
+    }
 }

@@ -44,11 +44,9 @@ internal sealed class UserOperations(
             return Refusal.Invalid("The address", fault);
         }
 
-        var password = user is { WithoutPassword: true, Password: null, Hash: null }
-            ? null : Read(user.Password, user.Hash);
-        if ((NameOperations.Check(user.Name) ?? password?.Refusal
-            ?? await plans.CheckAsync(caller, user.Plan, cancellationToken)
-            ?? (user.MustChangePassword ? invitations.RequireConsole() : null)) is { } invalid)
+        var hasNoPassword = user is { WithoutPassword: true, Password: null, Hash: null };
+        var password = hasNoPassword ? null : Read(user.Password, user.Hash);
+        if (await CheckRequestAsync(caller, user, password?.Refusal, cancellationToken) is { } invalid)
         {
             return invalid;
         }
@@ -76,23 +74,19 @@ internal sealed class UserOperations(
         user = user with { Plan = PlanText.NameOf(user.Plan ?? PlanText.None) };
         using var audit = caller.Audit("user.add", owned.Tenant, user.Address).Set("address", null, user.Address)
             .Set("plan", null, user.Plan);
-        if (await TryCreateAsync(caller, user, localPart, owned, password?.Value, cancellationToken))
+        if (!await TryCreateAsync(caller, user, localPart, owned, password?.Value, cancellationToken))
         {
-            await references.WarnOfInheritedAsync(caller, user.Address, cancellationToken);
-            var added = await FindAsync(caller, user.Address, cancellationToken);
-            if (added.Value is { } view && (view.Plan != user.Plan || view.Contained
-                || (view.Suspended && !owned.IsTenantSuspended)))
-            {
-                caller.Warn($"{user.Address} keeps the host's plan and blocks of the removed user with that address.");
-            }
-
-            return added;
+            return await ExplainFailedAddAsync(caller, user, localPart, domain, cancellationToken);
         }
 
-        return await directory.FindAccountAsync(localPart, domain, cancellationToken) is null
-            ? await plans.CheckAsync(caller, user.Plan, cancellationToken)
-                ?? Refusal.Full("The tenant is full", $"The tenant of {domain} has reached its user limit.")
-            : Refusal.From(DirectoryChange.AlreadyExists, "user", user.Address)!;
+        await references.WarnOfInheritedAsync(caller, user.Address, cancellationToken);
+        var added = await FindAsync(caller, user.Address, cancellationToken);
+        if (added.Value is { } view && KeepsPlanOrBlocks(view, user, owned))
+        {
+            caller.Warn($"{user.Address} keeps the host's plan and blocks of the removed user with that address.");
+        }
+
+        return added;
     }
 
     public async Task<Refusal?> SetPasswordAsync(
@@ -116,22 +110,9 @@ internal sealed class UserOperations(
             return Refusal.NotFound("user", address);
         }
 
-        if ((SharedMailboxOperations.RefuseCredential(account) ?? caller.RequireForCredentials(account)) is { } refused)
+        if (CheckPasswordChange(caller, account, given) is { } refused)
         {
             return refused;
-        }
-
-        if (account.DirectoryKey is not null)
-        {
-            return Refusal.Conflict(
-                "The password is kept in a directory",
-                $"Change the password of {account.Address} in the organization's LDAP or Active Directory.");
-        }
-
-        if (account is { MustChangePassword: true, Keys: { } temporary } && caller.Account == account.Id
-            && given.Password is { } chosen && ScramSha256.Matches(temporary, chosen))
-        {
-            return Refusal.Invalid("The password", "Choose a password that differs from the temporary one.");
         }
 
         if (await rule.CheckGivenAsync(caller, account.Address, password.Value, cancellationToken) is { } weak)
@@ -139,14 +120,14 @@ internal sealed class UserOperations(
             return weak;
         }
 
-        caller.Warn(account.IsContained ? "The account is contained, and cannot log in until it is released." : null);
+        if (account.IsContained)
+        {
+            caller.Warn("The account is contained, and cannot log in until it is released.");
+        }
+
         await ways.BeforePasswordAsync(caller, new(account), given.EndOtherAccess);
         using var audit = caller.Audit("user.password", account);
-        var change = password.Value is ForeignPassword.Hash hash
-            ? await passwords.SetForeignHashAsync(account, hash.Value.Text, cancellationToken)
-            : await directory.SetKeysAsync(
-                account.LocalPart, account.DomainName,
-                await KeysOfAsync(caller, password.Value, account, cancellationToken), cancellationToken);
+        var change = await StorePasswordAsync(caller, account, password.Value, cancellationToken);
         if (change == DirectoryChange.Done)
         {
             await ways.AfterPasswordAsync(caller, [new(account)], given.EndOtherAccess, cancellationToken);
@@ -172,8 +153,12 @@ internal sealed class UserOperations(
             return denied;
         }
 
-        if (!MailAddressText.TrySplit(address, out var localPart, out var domain, out _)
-            || await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } found)
+        if (!MailAddressText.TrySplit(address, out var localPart, out var domain, out _))
+        {
+            return Refusal.NotFound("user", address);
+        }
+
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } found)
         {
             return Refusal.NotFound("user", address);
         }
@@ -184,27 +169,66 @@ internal sealed class UserOperations(
             return refusal;
         }
 
-        var preview = caller.OnWarning is null ? null
-            : await references.PreviewUserAsync(caller, address, cancellationToken);
+        Outcome<RemovalView>? preview = null;
+        if (caller.OnWarning is not null)
+        {
+            preview = await references.PreviewUserAsync(caller, address, cancellationToken);
+        }
+
         using var audit = caller.Audit(forGood ? "user.erase" : "user.remove", found.Tenant, address)
             .Set("address", address, null);
         audit.RemovedId = user?.PermanentId;
         audit.SetAffected(caller, preview?.Value?.References);
         var change = await directory.RemoveAccountAsync(localPart, domain, cancellationToken);
         preview?.WarnIfDone(caller, change);
-        if (forGood && change is DirectoryChange.Done or DirectoryChange.NotFound
-            && await removed.EraseAccountsAsync(localPart, found.Name, cancellationToken) > 0)
+        if (forGood && change is DirectoryChange.Done or DirectoryChange.NotFound)
         {
-            change = DirectoryChange.Done;
+            var erased = await removed.EraseAccountsAsync(localPart, found.Name, cancellationToken);
+            if (erased > 0)
+            {
+                change = DirectoryChange.Done;
+            }
         }
 
         return Refusal.From(
             change, "user", address, $"{address} can be removed only with its domain (RFC 5321 §4.5.1).");
     }
 
+    private static bool KeepsPlanOrBlocks(UserView added, NewUser wanted, DomainRecord domain)
+    {
+        var hasOwnSuspension = added.Suspended && !domain.IsTenantSuspended;
+        return added.Plan != wanted.Plan || added.Contained || hasOwnSuspension;
+    }
+
+    private static Refusal? CheckPasswordChange(Caller caller, AccountRecord account, NewPassword given)
+    {
+        if ((SharedMailboxOperations.RefuseCredential(account) ?? caller.RequireForCredentials(account)) is { } refused)
+        {
+            return refused;
+        }
+
+        if (account.DirectoryKey is not null)
+        {
+            return Refusal.Conflict(
+                "The password is kept in a directory",
+                $"Change the password of {account.Address} in the organization's LDAP or Active Directory.");
+        }
+
+        var replacesOwnTemporary = account.MustChangePassword && caller.Account == account.Id;
+        if (replacesOwnTemporary && IsPresentPassword(account, given.Password))
+        {
+            return Refusal.Invalid("The password", "Choose a password that differs from the temporary one.");
+        }
+
+        return null;
+    }
+
+    private static bool IsPresentPassword(AccountRecord account, string? password) =>
+        account.Keys is not null && password is not null && ScramSha256.Matches(account.Keys, password);
+
     private static Outcome<ForeignPassword> Read(string? password, string? hash)
     {
-        if (password is null == hash is null)
+        if ((password is null) == (hash is null))
         {
             return Refusal.Invalid("The request", "Send either a password or a hash.");
         }
@@ -214,16 +238,17 @@ internal sealed class UserOperations(
             return ForeignPassword.Parse(hash, out var fault) is { } read ? read : Refusal.Invalid("The hash", fault);
         }
 
-        return PasswordText.TryPrepare(password!, out _)
-            ? new ForeignPassword.Clear(password!)
-            : Refusal.Invalid(
+        if (!PasswordText.TryPrepare(password!, out _))
+        {
+            return Refusal.Invalid(
                 "The password", $"Use 1 to {PasswordText.LengthMax} characters and no control characters.");
+        }
+
+        return new ForeignPassword.Clear(password!);
     }
 
     private static UserView View(AccountRecord row) => new(
-        row.Address, row.HasPassword, row.Suspended, row.Id.Value,
-        row.ForeignHash is { } hash ? (ForeignPassword.Parse(hash, out _) as ForeignPassword.Hash)?.Value.Scheme : null,
-        row.AppPasswords.Length)
+        row.Address, row.HasPassword, row.Suspended, row.Id.Value, SchemeOf(row.ForeignHash), row.AppPasswords.Length)
     {
         Id = IdentityRules.Text(row.PermanentId),
         Plan = row.Plan,
@@ -236,14 +261,49 @@ internal sealed class UserOperations(
         MustChangePassword = row.MustChangePassword,
     };
 
+    private static string? SchemeOf(string? foreignHash)
+    {
+        if (foreignHash is null)
+        {
+            return null;
+        }
+
+        return ForeignPassword.Parse(foreignHash, out _) is ForeignPassword.Hash hash ? hash.Value.Scheme : null;
+    }
+
+    private async Task<Refusal?> CheckRequestAsync(
+        Caller caller, NewUser user, Refusal? invalidPassword, CancellationToken cancellationToken)
+    {
+        if ((NameOperations.Check(user.Name) ?? invalidPassword) is { } invalid)
+        {
+            return invalid;
+        }
+
+        if (await plans.CheckAsync(caller, user.Plan, cancellationToken) is { } invalidPlan)
+        {
+            return invalidPlan;
+        }
+
+        return user.MustChangePassword ? invitations.RequireConsole() : null;
+    }
+
     /// <summary>Creates the user in one commit. Returns false if the user exists or the tenant is full.</summary>
     private async Task<bool> TryCreateAsync(
         Caller caller, NewUser user, string localPart, DomainRecord owned, ForeignPassword? password,
         CancellationToken cancellationToken)
     {
-        var (domain, hash) = (owned.Name, (password as ForeignPassword.Hash)?.Value.Text);
-        var keys = password is null or ForeignPassword.Hash ? null
-            : await KeysOfAsync(caller, password, null, cancellationToken);
+        var domain = owned.Name;
+        string? hash = null;
+        ScramKeys? keys = null;
+        if (password is ForeignPassword.Hash imported)
+        {
+            hash = imported.Value.Text;
+        }
+        else if (password is not null)
+        {
+            keys = await KeysOfAsync(caller, password, null, cancellationToken);
+        }
+
         var isPlain = hash is null && user is { Name: null, Plan: null, MustChangePassword: false };
         if (isPlain && caller.IsHost)
         {
@@ -263,11 +323,47 @@ internal sealed class UserOperations(
             MustChangePassword = user.MustChangePassword,
         };
         var import = new DirectoryImport(null, [row], []) { ConfinedTo = owned.Tenant, AddedBy = caller.Party };
-        return (await passwords.ImportAsync(import, cancellationToken)).Faults.IsEmpty;
+        var report = await passwords.ImportAsync(import, cancellationToken);
+        return report.Faults.IsEmpty;
+    }
+
+    private async Task<Refusal> ExplainFailedAddAsync(
+        Caller caller, NewUser user, string localPart, string domain, CancellationToken cancellationToken)
+    {
+        if (await directory.FindAccountAsync(localPart, domain, cancellationToken) is not null)
+        {
+            return Refusal.From(DirectoryChange.AlreadyExists, "user", user.Address)!;
+        }
+
+        if (await plans.CheckAsync(caller, user.Plan, cancellationToken) is { } invalidPlan)
+        {
+            return invalidPlan;
+        }
+
+        return Refusal.Full("The tenant is full", $"The tenant of {domain} has reached its user limit.");
+    }
+
+    private async Task<DirectoryChange> StorePasswordAsync(
+        Caller caller, AccountRecord account, ForeignPassword password, CancellationToken cancellationToken)
+    {
+        if (password is ForeignPassword.Hash hash)
+        {
+            return await passwords.SetForeignHashAsync(account, hash.Value.Text, cancellationToken);
+        }
+
+        var keys = await KeysOfAsync(caller, password, account, cancellationToken);
+        return await directory.SetKeysAsync(account.LocalPart, account.DomainName, keys, cancellationToken);
     }
 
     private async Task<ScramKeys> KeysOfAsync(
-        Caller caller, ForeignPassword password, AccountRecord? account, CancellationToken cancellationToken) =>
-        password is ForeignPassword.Keys keys ? keys.Value
-            : await hasher.HashAsync(caller, account, ((ForeignPassword.Clear)password).Password, cancellationToken);
+        Caller caller, ForeignPassword password, AccountRecord? account, CancellationToken cancellationToken)
+    {
+        if (password is ForeignPassword.Keys keys)
+        {
+            return keys.Value;
+        }
+
+        var clear = (ForeignPassword.Clear)password;
+        return await hasher.HashAsync(caller, account, clear.Password, cancellationToken);
+    }
 }
