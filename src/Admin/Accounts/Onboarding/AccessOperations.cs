@@ -32,28 +32,44 @@ internal sealed class AccessOperations(
     public async Task<Outcome<AccessList>> GrantAsync(
         Caller caller, AccessRequest request, CancellationToken cancellationToken)
     {
-        var found = Check(caller, request) ?? WayInOperations.RequireToEnd(caller, request.EndOtherAccess)
-            ?? await lookup.FindUsersAsync(caller, request.Users, cancellationToken);
+        var refusal = Check(caller, request) ?? WayInOperations.RequireToEnd(caller, request.EndOtherAccess);
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        var found = await lookup.FindUsersAsync(caller, request.Users, cancellationToken);
         if (found.IsRefused)
         {
             return found.Refusal;
         }
 
         var granted = new List<AccessView>();
-        foreach (var tenant in found.Value.Where(user => ObstacleOf(caller, user) is null)
-            .GroupBy(static user => user.Tenant))
+        var eligible = found.Value.Where(user => ObstacleOf(caller, user) is null);
+        foreach (var tenant in eligible.GroupBy(static user => user.Tenant))
         {
-            granted.AddRange(request.Access == AccessRequest.Invitation
-                ? await InviteAsync(caller, [.. tenant], request.ValidHours, cancellationToken)
-                : await GenerateAsync(caller, [.. tenant], request.Access, cancellationToken));
+            if (request.Access == AccessRequest.Invitation)
+            {
+                granted.AddRange(await InviteAsync(caller, [.. tenant], request.ValidHours, cancellationToken));
+            }
+            else
+            {
+                granted.AddRange(await GenerateAsync(caller, [.. tenant], request.Access, cancellationToken));
+            }
         }
 
-        var served = found.Value.IntersectBy(granted.Select(static one => one.Address), static user => user.Address);
+        var grantedAddresses = granted.Select(static one => one.Address);
+        var served = found.Value.IntersectBy(grantedAddresses, static user => user.Address);
         await ways.AfterPasswordAsync(
             caller, [.. served.Select(static user => new Invitee(user))], request.EndOtherAccess, cancellationToken);
-        var skipped = found.Value.ExceptBy(granted.Select(static one => one.Address), static user => user.Address)
-            .Select(user => new SkippedUser(
-                user.Address, ObstacleOf(caller, user) ?? "The user was changed meanwhile. Try again."));
+
+        var skipped = new List<SkippedUser>();
+        foreach (var user in found.Value.ExceptBy(grantedAddresses, static user => user.Address))
+        {
+            var reason = ObstacleOf(caller, user) ?? "The user was changed meanwhile. Try again.";
+            skipped.Add(new SkippedUser(user.Address, reason));
+        }
+
         return new AccessList(granted, [.. skipped]);
     }
 
@@ -82,17 +98,30 @@ internal sealed class AccessOperations(
     private static Refusal? RequireStaff(Caller caller) =>
         caller.Require(Permission.ReadTenant) ?? caller.Require(Permission.ResetPassword);
 
-    public static string? ObstacleOf(Caller caller, AccountRecord user) =>
-        caller.RequireForCredentials(user) is { } refusal ? refusal.Detail
-        : user.IsShared ? "A shared mailbox has no password. Its members open it with their own."
-        : user.DirectoryKey is not null ? "The password is kept in a directory."
-        : user.Suspended ? "The user is suspended."
-        : user.IsContained ? "The account is contained. Release it first."
-        : null;
+    public static string? ObstacleOf(Caller caller, AccountRecord user)
+    {
+        if (caller.RequireForCredentials(user) is { } refusal)
+        {
+            return refusal.Detail;
+        }
 
-    private static AuditScope Audit(Caller caller, AccountRecord[] people, string access) =>
-        caller.Audit("user.access", people[0].Tenant, people is [var only] ? only.Address : people[0].DomainName)
+        return user switch
+        {
+            { IsShared: true } => "A shared mailbox has no password. Its members open it with their own.",
+            { DirectoryKey: not null } => "The password is kept in a directory.",
+            { Suspended: true } => "The user is suspended.",
+            { IsContained: true } => "The account is contained. Release it first.",
+            _ => null,
+        };
+    }
+
+    private static AuditScope Audit(Caller caller, AccountRecord[] people, string access)
+    {
+        var first = people[0];
+        var target = people.Length == 1 ? first.Address : first.DomainName;
+        return caller.Audit("user.access", first.Tenant, target)
             .Set("access", null, access).Set("users", null, people.Length);
+    }
 
     private async Task<IEnumerable<AccessView>> InviteAsync(
         Caller caller, AccountRecord[] people, int? hours, CancellationToken cancellationToken)
@@ -105,9 +134,8 @@ internal sealed class AccessOperations(
             audit.Add("invitation.add", user.Tenant, user.Address, user.Id).Set("expires", null, expires);
         }
 
-        await store.AddAsync(
-            [.. people.Zip(links, (user, link) => (new Invitee(user) { Maker = caller.Maker }, link.Hash))],
-            expires, cancellationToken);
+        var invited = people.Zip(links, (user, link) => (new Invitee(user) { Maker = caller.Maker }, link.Hash));
+        await store.AddAsync([.. invited], expires, cancellationToken);
         return people.Zip(
             links, (user, link) => new AccessView(user.Address, user.DisplayName, null, link.Link, expires));
     }
@@ -123,14 +151,13 @@ internal sealed class AccessOperations(
             cancellationToken);
         var granted = new List<AccessView>();
         using var audit = Audit(caller, people, access);
-        await users.SetKeysAsync(
-            keys, mustChange: access == AccessRequest.Temporary,
-            user =>
-            {
-                audit.Add("user.password", user.Tenant, user.Address, user.Id);
-                granted.Add(new(user.Address, user.DisplayName, passwords[user.Id]));
-            },
-            cancellationToken);
+        await users.SetKeysAsync(keys, mustChange: access == AccessRequest.Temporary, RecordGrant, cancellationToken);
         return granted;
+
+        void RecordGrant(AccountRecord user)
+        {
+            audit.Add("user.password", user.Tenant, user.Address, user.Id);
+            granted.Add(new(user.Address, user.DisplayName, passwords[user.Id]));
+        }
     }
 }

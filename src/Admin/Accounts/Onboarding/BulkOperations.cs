@@ -13,36 +13,40 @@ internal sealed class BulkOperations(
     public async Task<Outcome<BulkView>> RunAsync(
         Caller caller, BulkRequest request, CancellationToken cancellationToken)
     {
-        Func<string, Task<Refusal?>>? run = request.Action switch
+        var denied = caller.Require(Permission.ReadTenant) ?? caller.Require(PermissionFor(request.Action));
+        if (denied is not null)
         {
-            "suspend" => user => users.SuspendAsync(caller, user, isSuspended: true, cancellationToken),
-            "resume" => user => users.SuspendAsync(caller, user, isSuspended: false, cancellationToken),
-            "remove" => user =>
-                users.RemoveAsync(caller with { OnWarning = null }, user, forGood: false, cancellationToken),
-            "require-change" => user => access.RequireChangeAsync(caller, user, cancellationToken),
-            "revoke-invitation" => user => access.RevokeInvitationAsync(caller, user, cancellationToken),
-            _ => null,
-        };
-        var invalid = run is null ? Refusal.Invalid("The action", $"Use {BulkRequest.Forms}.")
-            : request.Users.Count > AccessOperations.UsersMax
-                ? Refusal.Invalid("The list of users", $"Send at most {AccessOperations.UsersMax} at a time.")
-            : null;
-        var found = caller.Require(Permission.ReadTenant) ?? caller.Require(PermissionFor(request.Action)) ?? invalid
-            ?? await lookup.FindUsersAsync(caller, request.Users, cancellationToken);
+            return denied;
+        }
+
+        if (OperationFor(caller, request.Action, cancellationToken) is not { } run)
+        {
+            return Refusal.Invalid("The action", $"Use {BulkRequest.Forms}.");
+        }
+
+        if (request.Users.Count > AccessOperations.UsersMax)
+        {
+            return Refusal.Invalid("The list of users", $"Send at most {AccessOperations.UsersMax} at a time.");
+        }
+
+        var found = await lookup.FindUsersAsync(caller, request.Users, cancellationToken);
         if (found.IsRefused)
         {
             return found.Refusal;
         }
 
-        // One search for all users replaces the one that each removal would make for its warnings.
-        var left = request.Action == "remove"
-            ? (await references.PreviewUsersAsync(caller, request.Users, cancellationToken)).Value : null;
-        foreach (var note in ReferenceView.NotesOf(left ?? []))
+        if (request.Action == "remove")
         {
-            caller.Warn(note);
+            // One search for all users replaces the one that each removal would make for its warnings.
+            var preview = await references.PreviewUsersAsync(caller, request.Users, cancellationToken);
+            foreach (var note in ReferenceView.NotesOf(preview.Value ?? []))
+            {
+                caller.Warn(note);
+            }
         }
 
-        var (changed, skipped) = (new List<string>(), new List<SkippedUser>());
+        var changed = new List<string>();
+        var skipped = new List<SkippedUser>();
         foreach (var user in found.Value)
         {
             // "Select all" includes the postmaster, whose mail every domain must accept (RFC 5321 §4.5.1).
@@ -51,7 +55,7 @@ internal sealed class BulkOperations(
             {
                 skipped.Add(new(user.Address, "Every domain needs its postmaster."));
             }
-            else if (await run!(user.Address) is { } refusal)
+            else if (await run(user.Address) is { } refusal)
             {
                 skipped.Add(new(user.Address, refusal.Detail));
             }
@@ -66,4 +70,17 @@ internal sealed class BulkOperations(
 
     public static Permission PermissionFor(string action) =>
         action is "suspend" or "resume" or "remove" ? Permission.ChangeTenant : Permission.ResetPassword;
+
+    /// <summary>Returns the operation for one address, or null if the action is unknown.</summary>
+    private Func<string, Task<Refusal?>>? OperationFor(
+        Caller caller, string action, CancellationToken cancellationToken) => action switch
+        {
+            "suspend" => user => users.SuspendAsync(caller, user, isSuspended: true, cancellationToken),
+            "resume" => user => users.SuspendAsync(caller, user, isSuspended: false, cancellationToken),
+            "remove" => user =>
+                users.RemoveAsync(caller with { OnWarning = null }, user, forGood: false, cancellationToken),
+            "require-change" => user => access.RequireChangeAsync(caller, user, cancellationToken),
+            "revoke-invitation" => user => access.RevokeInvitationAsync(caller, user, cancellationToken),
+            _ => null,
+        };
 }

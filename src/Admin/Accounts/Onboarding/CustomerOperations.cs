@@ -19,12 +19,7 @@ internal sealed class CustomerOperations(
     public async Task<Outcome<CustomerView>> AddAsync(
         Caller caller, NewCustomer customer, CancellationToken cancellationToken)
     {
-        var terms = caller.Require(Permission.ChangeHost) ?? TenantOperations.CheckName(customer.Name)
-            ?? CheckDomain(customer.Domain) ?? CheckAdministrator(caller, customer)
-            ?? await rule.CheckAsync(caller, customer.Administrator ?? "", customer.Password, cancellationToken)
-            ?? await tenants.CheckAsync(
-                caller, new(null, customer.TotalStorage, customer.MaxUsers) { Plan = customer.Plan },
-                cancellationToken);
+        var terms = await CheckAsync(caller, customer, cancellationToken);
         if (terms.IsRefused)
         {
             return terms.Refusal;
@@ -48,21 +43,28 @@ internal sealed class CustomerOperations(
             // Nobody learns the generated password. The invitation replaces it.
             var keys = await hasher.HashForAdministratorAsync(
                 caller, customer.Password ?? GeneratedPassword.Make(), cancellationToken);
-            var ((link, hash), expires) = (invitations.NewLink(), invitations.ExpiryFor(caller, null));
-            access = customer.Password is null ? new(name, null, null, link, expires) : new(name, null);
-            rows = rows with
+            var (link, hash) = invitations.NewLink();
+            var expires = invitations.ExpiryFor(caller, null);
+            var administrator = new AdministratorRow(
+                AdministratorStore.NewId(), name, null, (int)Role.TenantAdministrator, keys, time.GetUtcNow());
+            rows = rows with { Administrator = administrator };
+            access = new AccessView(name, null);
+            if (customer.Password is null)
             {
-                Administrator = new(
-                    AdministratorStore.NewId(), name, null, (int)Role.TenantAdministrator, keys, time.GetUtcNow()),
-                Invitation = customer.Password is null ? (hash, expires) : null,
-            };
+                rows = rows with { Invitation = (hash, expires) };
+                access = access with { Link = link, Expires = expires };
+            }
         }
 
         using var audit = Audit(caller, rows);
         if (await store.AddAsync(rows, cancellationToken) is var (kind, taken))
         {
-            return kind == CustomerStore.MissingPlan
-                ? PlanOperations.Unknown(taken) : Refusal.From(DirectoryChange.AlreadyExists, kind, taken)!;
+            if (kind == CustomerStore.MissingPlan)
+            {
+                return PlanOperations.Unknown(taken);
+            }
+
+            return Refusal.From(DirectoryChange.AlreadyExists, kind, taken)!;
         }
 
         await router.RefreshAsync(customer.Domain is { } domain ? [domain] : [], cancellationToken);
@@ -70,6 +72,29 @@ internal sealed class CustomerOperations(
         {
             Pending = rows.Claim is { } claim ? DomainClaimOperations.View(claim) : null,
         };
+    }
+
+    /// <summary>Checks the permission and the request, and returns the terms of the new tenant.</summary>
+    private async Task<Outcome<TenantTerms>> CheckAsync(
+        Caller caller, NewCustomer customer, CancellationToken cancellationToken)
+    {
+        var refusal = caller.Require(Permission.ChangeHost)
+            ?? TenantOperations.CheckName(customer.Name)
+            ?? CheckDomain(customer.Domain)
+            ?? CheckAdministrator(caller, customer);
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        var weak = await rule.CheckAsync(caller, customer.Administrator ?? "", customer.Password, cancellationToken);
+        if (weak is not null)
+        {
+            return weak;
+        }
+
+        return await tenants.CheckAsync(
+            caller, new(null, customer.TotalStorage, customer.MaxUsers) { Plan = customer.Plan }, cancellationToken);
     }
 
     private static AuditScope Audit(Caller caller, CustomerRows rows)
@@ -87,8 +112,8 @@ internal sealed class CustomerOperations(
 
         if (rows.Administrator is { Name: var name })
         {
-            audit.Add("admin.add", null, name).Set("role", null, Role.TenantAdministrator.Name()).NewTenant =
-                rows.Tenant;
+            var entry = audit.Add("admin.add", null, name).Set("role", null, Role.TenantAdministrator.Name());
+            entry.NewTenant = rows.Tenant;
         }
 
         return audit;
@@ -98,13 +123,28 @@ internal sealed class CustomerOperations(
         domain is not null && MailAddressText.DomainFault(domain) is { } fault
             ? Refusal.Invalid("The domain", fault) : null;
 
-    private Refusal? CheckAdministrator(Caller caller, NewCustomer customer) => customer switch
+    private Refusal? CheckAdministrator(Caller caller, NewCustomer customer)
     {
-        { Administrator: null, Password: null } => null,
-        { Administrator: null } => Refusal.Invalid("The administrator", "Name the person whom the password is for."),
-        _ when Grant.CheckName(customer.Administrator) is { } invalid =>
-            Refusal.Invalid("The administrator", invalid.Detail),
-        _ => AdministratorOperations.RequireLasting(caller)
-            ?? (customer.Password is { } typed ? AdministratorOperations.Check(typed) : invitations.RequireConsole()),
-    };
+        if (customer is { Administrator: null, Password: null })
+        {
+            return null;
+        }
+
+        if (customer.Administrator is null)
+        {
+            return Refusal.Invalid("The administrator", "Name the person whom the password is for.");
+        }
+
+        if (Grant.CheckName(customer.Administrator) is { } invalid)
+        {
+            return Refusal.Invalid("The administrator", invalid.Detail);
+        }
+
+        if (AdministratorOperations.RequireLasting(caller) is { } denied)
+        {
+            return denied;
+        }
+
+        return customer.Password is { } typed ? AdministratorOperations.Check(typed) : invitations.RequireConsole();
+    }
 }

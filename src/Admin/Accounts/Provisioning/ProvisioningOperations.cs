@@ -45,13 +45,16 @@ internal sealed class ProvisioningOperations(
             return ended;
         }
 
-        var first = new NewTenant(name, change.TotalStorage, change.MaxUsers, change.Dmarc, change.SearchIndex);
-        var added = await lookup.FindTenantAsync(caller, name, cancellationToken) is null && !(await tenants.AddAsync(
-            caller, first with { Plan = change.Plan, MaxDomains = change.MaxDomains }, cancellationToken)).IsRefused;
-        var old = (await lookup.FindTenantAsync(caller, name, cancellationToken))?.Terms;
-        caller.Warn(old is { IsSuspended: true } && wanted.Suspended is null
-            ? $"The request omits \"suspended\", so it resumes {name}. PATCH keeps omitted fields." : null);
-        if (old is not null && old == TenantOperations.Apply(old, change).Value)
+        var isNew = await TryAddTenantAsync(caller, name, change, cancellationToken);
+        var tenant = await lookup.FindTenantAsync(caller, name, cancellationToken);
+        var old = tenant?.Terms;
+        if (old is { IsSuspended: true } && wanted.Suspended is null)
+        {
+            caller.Warn($"The request omits \"suspended\", so it resumes {name}. PATCH keeps omitted fields.");
+        }
+
+        var isUnchanged = old is not null && old == TenantOperations.Apply(old, change).Value;
+        if (isUnchanged)
         {
             await tenants.WarnOfPlanAsync(caller, name, change, cancellationToken);
         }
@@ -60,7 +63,7 @@ internal sealed class ProvisioningOperations(
             return failure;
         }
 
-        return Of(await tenants.FindAsync(caller, name, cancellationToken), added);
+        return Of(await tenants.FindAsync(caller, name, cancellationToken), isNew);
     }
 
     public async Task<Outcome<Provisioned<DomainView>>> PutDomainAsync(
@@ -76,22 +79,30 @@ internal sealed class ProvisioningOperations(
             return ended;
         }
 
-        var wasOrdered = wanted.RequireProof
-            && !(await claims.FindAsync(caller, name, wanted.Tenant, cancellationToken)).IsRefused;
+        var wasOrdered = false;
+        if (wanted.RequireProof)
+        {
+            var claim = await claims.FindAsync(caller, name, wanted.Tenant, cancellationToken);
+            wasOrdered = !claim.IsRefused;
+        }
+
         var order = new NewDomain(name, wanted.Tenant) { RequireProof = wanted.RequireProof };
         var found = await CreateAsync(
             () => domains.FindAsync(caller, name, cancellationToken),
             () => domains.AddAsync(caller, order, cancellationToken));
-        if (wasOrdered && found.Value is { } repeated)
+        if (found.Value is not { } domain)
         {
-            found = repeated with { IsNew = false };
+            return found;
         }
 
         // A misspelled name must not hand a domain's mail to another tenant.
-        return found.Value is { View.Tenant: var owner } && wanted.Tenant is { } tenant
-            && Folded.Tenant(tenant) != Folded.Tenant(owner)
-                ? Refusal.Taken("The domain has another tenant", $"{name} belongs to {owner}. Use moveDomain.")
-                : found;
+        var owner = domain.View.Tenant;
+        if (wanted.Tenant is not null && Folded.Tenant(wanted.Tenant) != Folded.Tenant(owner))
+        {
+            return Refusal.Taken("The domain has another tenant", $"{name} belongs to {owner}. Use moveDomain.");
+        }
+
+        return wasOrdered ? domain with { IsNew = false } : domain;
     }
 
     public async Task<Outcome<Provisioned<UserView>>> PutUserAsync(
@@ -102,14 +113,18 @@ internal sealed class ProvisioningOperations(
             return denied;
         }
 
+        var newUser = new NewUser(address, wanted.Password, wanted.Hash) { Name = wanted.Name, Plan = wanted.Plan };
         var found = await CreateAsync(
             () => users.FindAsync(caller, address, cancellationToken),
-            () => users.AddAsync(
-                caller, new(address, wanted.Password, wanted.Hash) { Name = wanted.Name, Plan = wanted.Plan },
-                cancellationToken));
-        if (found.IsRefused || await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+            () => users.AddAsync(caller, newUser, cancellationToken));
+        if (found.IsRefused)
         {
-            return found.Refusal ?? Refusal.NotFound("user", address);
+            return found.Refusal;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+        {
+            return Refusal.NotFound("user", address);
         }
 
         if (Refusal.IfTerminated(user.Lock, address) is { } ended)
@@ -117,28 +132,28 @@ internal sealed class ProvisioningOperations(
             return ended;
         }
 
-        // A tenant may repeat the present plan.
-        if (wanted.Plan is { } plan && (caller.IsHost || PlanText.NameOf(plan) != user.Plan)
-            && await plans.AssignAsync(caller, address, plan, cancellationToken) is { } unplanned)
+        if (await PutPlanAsync(caller, address, user, wanted.Plan, cancellationToken) is { } unplanned)
         {
             return unplanned;
         }
 
-        if (wanted.Name is { } name && await names.SetAsync(caller, address, name, cancellationToken) is { } invalid)
+        if (wanted.Name is not null)
         {
-            return invalid;
+            if (await names.SetAsync(caller, address, wanted.Name, cancellationToken) is { } invalid)
+            {
+                return invalid;
+            }
         }
 
-        var password = new NewPassword(wanted.Password, wanted.Hash) { EndOtherAccess = wanted.EndOtherAccess };
-        if (!found.Value.IsNew && !await HasPasswordAsync(user, wanted, cancellationToken)
-            && await users.SetPasswordAsync(caller, address, password, cancellationToken) is { } refusal)
+        if (!found.Value.IsNew)
         {
-            return refusal;
+            if (await PutPasswordAsync(caller, address, user, wanted, cancellationToken) is { } refusal)
+            {
+                return refusal;
+            }
         }
 
-        var failure = await (wanted.Suspended is { } isSuspended
-            ? suspensions.SetAsync(caller, address, new(isSuspended), cancellationToken)
-            : suspensions.SetOwnAsync(caller, address, caller.Party, isSuspended: false, cancellationToken));
+        var failure = await PutSuspensionAsync(caller, address, wanted.Suspended, cancellationToken);
         if (failure is { Kind: not RefusalKind.Conflict })
         {
             return failure;
@@ -160,17 +175,24 @@ internal sealed class ProvisioningOperations(
         var found = await CreateAsync(
             () => aliases.FindAsync(caller, address, cancellationToken),
             () => aliases.AddAsync(caller, new(address, wanted.Targets), cancellationToken));
-        return found.Value is { IsNew: false }
-            ? Of(await aliasChanges.SetTargetsAsync(caller, address, wanted.Targets, cancellationToken), isNew: false)
-            : found;
+        if (found.IsRefused || found.Value.IsNew)
+        {
+            return found;
+        }
+
+        return Of(await aliasChanges.SetTargetsAsync(caller, address, wanted.Targets, cancellationToken), isNew: false);
     }
 
     /// <summary>Never changes the role or the tenant, so that a mistake cannot give a login more rights.</summary>
     public async Task<Outcome<Provisioned<AdministratorView>>> PutAdministratorAsync(
         Caller caller, string name, AdministratorDefinition wanted, CancellationToken cancellationToken)
     {
-        var grant = caller.Require(Permission.ChangeTenant)
-            ?? await Grant.ResolveAsync(caller, wanted.Role, wanted.Tenant, lookup, cancellationToken);
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        var grant = await Grant.ResolveAsync(caller, wanted.Role, wanted.Tenant, lookup, cancellationToken);
         if (grant.IsRefused)
         {
             return grant.Refusal;
@@ -180,12 +202,15 @@ internal sealed class ProvisioningOperations(
             () => administrators.FindAsync(caller, name, cancellationToken),
             () => administrators.AddAsync(
                 caller, new(name, wanted.Password ?? "", wanted.Role, wanted.Tenant), cancellationToken));
-        if (found.Value is not { IsNew: false })
+        if (found.IsRefused)
+        {
+            return found;
+        }
+
+        if (found.Value.IsNew)
         {
             // The store rounds the time of creation, and the body must be that of GET.
-            return found.IsRefused
-                ? found
-                : Of(await administrators.FindAsync(caller, name, cancellationToken), isNew: true);
+            return Of(await administrators.FindAsync(caller, name, cancellationToken), isNew: true);
         }
 
         var stored = await AdministratorOperations.FindToChangeAsync(
@@ -201,13 +226,20 @@ internal sealed class ProvisioningOperations(
                 "The administrator has another role or tenant", $"To change these, remove {name} first.");
         }
 
-        return wanted.Password is { } password
-            && !await hasher.RunAsync(caller, _ => Matches(stored.Value.Keys, password), cancellationToken)
-            && await administrators.SetPasswordAsync(
-                caller, name, new(password) { EndOtherAccess = wanted.EndOtherAccess }, cancellationToken)
-                is { } refusal
-                ? refusal
-                : found;
+        if (wanted.Password is not { } password)
+        {
+            return found;
+        }
+
+        var isUnchanged = await hasher.RunAsync(caller, _ => Matches(stored.Value.Keys, password), cancellationToken);
+        if (isUnchanged)
+        {
+            return found;
+        }
+
+        var refusal = await administrators.SetPasswordAsync(
+            caller, name, new(password) { EndOtherAccess = wanted.EndOtherAccess }, cancellationToken);
+        return refusal is null ? found : refusal;
     }
 
     public Task<Outcome<SecondFactorPolicy>> FindSecondFactorPolicyAsync(
@@ -217,9 +249,15 @@ internal sealed class ProvisioningOperations(
 
     /// <summary>Sets all three limits. One that is omitted is inherited.</summary>
     public async Task<Outcome<QuotaView>> PutQuotaAsync(
-        Caller caller, QuotaLevel level, string name, NewLimits wanted, CancellationToken cancellationToken) =>
-        await quotas.ReplaceAsync(caller, level, name, wanted, mayShorten: true, cancellationToken)
-        ?? await quotas.FindAsync(caller, level, name, cancellationToken);
+        Caller caller, QuotaLevel level, string name, NewLimits wanted, CancellationToken cancellationToken)
+    {
+        if (await quotas.ReplaceAsync(caller, level, name, wanted, mayShorten: true, cancellationToken) is { } refusal)
+        {
+            return refusal;
+        }
+
+        return await quotas.FindAsync(caller, level, name, cancellationToken);
+    }
 
     /// <summary>Creates the resource unless it exists, or a concurrent request has just created it.</summary>
     private static async Task<Outcome<Provisioned<T>>> CreateAsync<T>(
@@ -233,33 +271,110 @@ internal sealed class ProvisioningOperations(
         }
 
         var added = await add();
-        return added.Refusal?.Kind == RefusalKind.Conflict && await find() is { IsRefused: false } other
-            ? Of(other, isNew: false)
-            : Of(added, isNew: true);
+        if (added.Refusal?.Kind == RefusalKind.Conflict)
+        {
+            var concurrent = await find();
+            if (!concurrent.IsRefused)
+            {
+                return Of(concurrent, isNew: false);
+            }
+        }
+
+        return Of(added, isNew: true);
     }
 
     private static Outcome<Provisioned<T>> Of<T>(Outcome<T> outcome, bool isNew)
         where T : class => outcome.IsRefused ? outcome.Refusal : new Provisioned<T>(outcome.Value, isNew);
 
-    /// <summary>Setting the same password again would end the user's console sessions.</summary>
-    private async Task<bool> HasPasswordAsync(AccountRecord user, UserDefinition wanted, CancellationToken cancel) =>
-        wanted switch
+    /// <summary>Returns false if the tenant exists or cannot be added.</summary>
+    private async Task<bool> TryAddTenantAsync(
+        Caller caller, string name, TenantChange change, CancellationToken cancel)
+    {
+        if (await lookup.FindTenantAsync(caller, name, cancel) is not null)
         {
-            { Password: null, Hash: null } => true,
-            { Password: { } password, Hash: null } => Matches(user.Keys, password),
-            { Password: null, Hash: { } hash } => ForeignPassword.Parse(hash, out _) switch
-            {
-                ForeignPassword.Clear clear => Matches(user.Keys, clear.Password),
-                ForeignPassword.Keys keys => await HasHashAsync(user, ScramKeysText.Write(keys.Value), cancel),
-                ForeignPassword.Hash imported => await HasHashAsync(user, imported.Value.Text, cancel),
-                _ => false,
-            },
+            return false;
+        }
+
+        var tenant = new NewTenant(name, change.TotalStorage, change.MaxUsers, change.Dmarc, change.SearchIndex)
+        {
+            Plan = change.Plan,
+            MaxDomains = change.MaxDomains,
+        };
+        var added = await tenants.AddAsync(caller, tenant, cancel);
+        return !added.IsRefused;
+    }
+
+    private async Task<Refusal?> PutPlanAsync(
+        Caller caller, string address, AccountRecord user, string? plan, CancellationToken cancel)
+    {
+        if (plan is null)
+        {
+            return null;
+        }
+
+        // A tenant may repeat the present plan.
+        if (!caller.IsHost && PlanText.NameOf(plan) == user.Plan)
+        {
+            return null;
+        }
+
+        return await plans.AssignAsync(caller, address, plan, cancel);
+    }
+
+    private async Task<Refusal?> PutPasswordAsync(
+        Caller caller, string address, AccountRecord user, UserDefinition wanted, CancellationToken cancel)
+    {
+        // Setting the same password again would end the user's console sessions.
+        if (await HasPasswordAsync(user, wanted, cancel))
+        {
+            return null;
+        }
+
+        var password = new NewPassword(wanted.Password, wanted.Hash) { EndOtherAccess = wanted.EndOtherAccess };
+        return await users.SetPasswordAsync(caller, address, password, cancel);
+    }
+
+    private Task<Refusal?> PutSuspensionAsync(Caller caller, string address, bool? wanted, CancellationToken cancel)
+    {
+        if (wanted is { } isSuspended)
+        {
+            return suspensions.SetAsync(caller, address, new(isSuspended), cancel);
+        }
+
+        return suspensions.SetOwnAsync(caller, address, caller.Party, isSuspended: false, cancel);
+    }
+
+    private async Task<bool> HasPasswordAsync(AccountRecord user, UserDefinition wanted, CancellationToken cancel)
+    {
+        if (wanted.Hash is null)
+        {
+            return wanted.Password is null || Matches(user.Keys, wanted.Password);
+        }
+
+        if (wanted.Password is not null)
+        {
+            return false;
+        }
+
+        return ForeignPassword.Parse(wanted.Hash, out _) switch
+        {
+            ForeignPassword.Clear clear => Matches(user.Keys, clear.Password),
+            ForeignPassword.Keys keys => await HasHashAsync(user, ScramKeysText.Write(keys.Value), cancel),
+            ForeignPassword.Hash imported => await HasHashAsync(user, imported.Value.Text, cancel),
             _ => false,
         };
+    }
 
-    private async Task<bool> HasHashAsync(AccountRecord user, string hash, CancellationToken cancel) =>
-        hash == (user.Keys is { } own ? ScramKeysText.Write(own) : user.ForeignHash)
-        || await replaced.MatchesAsync(user, hash, cancel);
+    private async Task<bool> HasHashAsync(AccountRecord user, string hash, CancellationToken cancel)
+    {
+        var present = user.Keys is { } own ? ScramKeysText.Write(own) : user.ForeignHash;
+        if (hash == present)
+        {
+            return true;
+        }
+
+        return await replaced.MatchesAsync(user, hash, cancel);
+    }
 
     private static bool Matches(ScramKeys? stored, string password) =>
         stored is { } keys && PasswordText.TryPrepare(password, out _) && ScramSha256.Matches(keys, password);
