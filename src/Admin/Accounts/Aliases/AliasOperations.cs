@@ -19,11 +19,16 @@ internal sealed class AliasOperations(
             return page.Of(rows, View, row => row.LocalPart);
         });
 
-    public async Task<Outcome<AliasView>> FindAsync(
-        Caller caller, string address, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadTenant) is { } denied ? denied
-        : await FindRecordAsync(caller, address, cancellationToken) is { } found ? View(found)
-        : Refusal.NotFound("alias", address);
+    public async Task<Outcome<AliasView>> FindAsync(Caller caller, string address, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        var found = await FindRecordAsync(caller, address, cancellationToken);
+        return found is null ? Refusal.NotFound("alias", address) : View(found);
+    }
 
     public async Task<Outcome<AliasView>> AddAsync(Caller caller, AliasView alias, CancellationToken cancellationToken)
     {
@@ -60,10 +65,13 @@ internal sealed class AliasOperations(
         ImmutableArray<string> targets = [.. alias.Targets.Distinct(StringComparer.OrdinalIgnoreCase)];
         using var audit = caller.Audit("alias.add", owned.Tenant, alias.Address).Set("targets", null, targets);
         var change = await directory.AddAliasAsync(localPart, domain, targets, cancellationToken);
-        return Refusal.From(change, "alias", alias.Address, $"{alias.Address} would point to itself.") is { } refusal
-            ? refusal
-            : new AliasView(
-                alias.Address, targets, await aliasTargets.WarningsAsync(caller, targets, cancellationToken));
+        if (Refusal.From(change, "alias", alias.Address, $"{alias.Address} would point to itself.") is { } refusal)
+        {
+            return refusal;
+        }
+
+        var warnings = await aliasTargets.WarningsAsync(caller, targets, cancellationToken);
+        return new AliasView(alias.Address, targets, warnings);
     }
 
     public async Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken)
@@ -73,8 +81,12 @@ internal sealed class AliasOperations(
             return denied;
         }
 
-        if (await FindRecordAsync(caller, address, cancellationToken) is not { } found
-            || await lookup.FindDomainAsync(caller, found.DomainName, cancellationToken) is not { } owned)
+        if (await FindRecordAsync(caller, address, cancellationToken) is not { } found)
+        {
+            return Refusal.NotFound("alias", address);
+        }
+
+        if (await lookup.FindDomainAsync(caller, found.DomainName, cancellationToken) is not { } owned)
         {
             return Refusal.NotFound("alias", address);
         }
@@ -95,8 +107,19 @@ internal sealed class AliasOperations(
         new($"{row.LocalPart}@{row.DomainName}", row.Targets) { Group = row.Group?.Name };
 
     private async ValueTask<AliasRecord?> FindRecordAsync(
-        Caller caller, string address, CancellationToken cancellationToken) =>
-        MailAddressText.TrySplit(address, out var localPart, out var domain, out _)
-        && await directory.FindAliasAsync(localPart, domain, cancellationToken) is { } alias
-        && await lookup.FindDomainAsync(caller, alias.DomainName, cancellationToken) is not null ? alias : null;
+        Caller caller, string address, CancellationToken cancellationToken)
+    {
+        if (!MailAddressText.TrySplit(address, out var localPart, out var domain, out _))
+        {
+            return null;
+        }
+
+        if (await directory.FindAliasAsync(localPart, domain, cancellationToken) is not { } alias)
+        {
+            return null;
+        }
+
+        var owned = await lookup.FindDomainAsync(caller, alias.DomainName, cancellationToken);
+        return owned is null ? null : alias;
+    }
 }

@@ -38,17 +38,19 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
     public Task<Refusal?> SetAsync(
         Caller caller, string address, ReplyView reply, CancellationToken cancellationToken) =>
         FindForChange(caller, address, isOn: true, cancellationToken).Validate(() => Check(reply))
-        .RunAsync(async account => await ChangeAsync(
-            caller, account,
-            new(reply.Subject?.Trim() ?? "", reply.Text, reply.From, reply.Until)
+        .RunAsync(async account =>
+        {
+            var old = await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken);
+
+            // Most readers see only the HTML, so it must not outlive the text that it repeats.
+            var keepsText = old?.Text.ReplaceLineEndings() == reply.Text.ReplaceLineEndings();
+            var wanted = new AutoReply(reply.Subject?.Trim() ?? "", reply.Text, reply.From, reply.Until)
             {
                 TimeZone = reply.TimeZone,
-
-                // Most readers see only the HTML, so it must not outlive the text that it repeats.
-                Html = await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken) is { } old
-                    && old.Text.ReplaceLineEndings() == reply.Text.ReplaceLineEndings() ? old.Html : null,
-            },
-            cancellationToken));
+                Html = keepsText ? old?.Html : null,
+            };
+            return await ChangeAsync(caller, account, wanted, cancellationToken);
+        });
 
     /// <summary>Replaces the whole reply, which may be off and may have HTML.</summary>
     public Task<Refusal?> ReplaceAsync(
@@ -61,13 +63,20 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
     /// <summary>Turns the reply on or off. Its text and its period are kept.</summary>
     public Task<Refusal?> SwitchAsync(Caller caller, string address, bool isOn, CancellationToken cancellationToken) =>
         FindForChange(caller, address, isOn, cancellationToken).RunAsync(async account =>
-            await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken) switch
+        {
+            if (await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken) is not { } saved)
             {
-                null when isOn => Refusal.Conflict("There is no reply", $"Set a text for {address} first."),
-                { } saved when saved.IsOff == isOn =>
-                    await ChangeAsync(caller, account, saved with { IsOff = !isOn }, cancellationToken),
-                _ => null,
-            });
+                return isOn ? Refusal.Conflict("There is no reply", $"Set a text for {address} first.") : null;
+            }
+
+            var wasOn = !saved.IsOff;
+            if (wasOn == isOn)
+            {
+                return null;
+            }
+
+            return await ChangeAsync(caller, account, saved with { IsOff = !isOn }, cancellationToken);
+        });
 
     public Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken) =>
         FindForChange(caller, address, isOn: false, cancellationToken)
@@ -94,35 +103,71 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
             return Refusal.Invalid("The time zone", LocalDays.Hint);
         }
 
-        return reply is { From: { } from, Until: { } until } && until <= from
-            ? Refusal.Invalid(
-                "The end",
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"The end ({until:u}) is {(until < from ? "before" : "the same as")} the start ({from:u}). "
-                    + $"It must be later than the start."))
-            : null;
+        return CheckPeriod(reply);
     }
 
-    public static Refusal? CheckHtml(string text, string? html) => html is not null && (html.Any(IsForbidden)
-        || Encoding.UTF8.GetByteCount((text + html).ReplaceLineEndings("\r\n")) > AlternativesOctetsMax)
-        ? Refusal.Invalid(
-            "The HTML", $"Use at most {AlternativesOctetsMax} bytes with the text, and no control characters.")
-        : null;
+    public static Refusal? CheckHtml(string text, string? html)
+    {
+        if (html is null)
+        {
+            return null;
+        }
+
+        if (html.Any(IsForbidden) || OctetsWithCrlf(text + html) > AlternativesOctetsMax)
+        {
+            return Refusal.Invalid(
+                "The HTML", $"Use at most {AlternativesOctetsMax} bytes with the text, and no control characters.");
+        }
+
+        return null;
+    }
 
     public static bool IsForbidden(char character) =>
         char.IsControl(character) && character is not ('\r' or '\n' or '\t');
 
+    private static int OctetsWithCrlf(string text) => Encoding.UTF8.GetByteCount(text.ReplaceLineEndings("\r\n"));
+
+    private static Refusal? CheckPeriod(ReplyView reply)
+    {
+        if (reply.From is not { } from)
+        {
+            return null;
+        }
+
+        if (reply.Until is not { } until || until > from)
+        {
+            return null;
+        }
+
+        var detail = string.Create(
+            CultureInfo.InvariantCulture,
+            $"The end ({until:u}) is {(until < from ? "before" : "the same as")} the start ({from:u}). "
+            + $"It must be later than the start.");
+        return Refusal.Invalid("The end", detail);
+    }
+
     private GuardedLookup<AccountRecord> FindForChange(
-        Caller caller, string address, bool isOn, CancellationToken cancellationToken) => lookup.User(
-        caller, Permission.ChangeMailbox, isOn ? MemberTask.StartReply : MemberTask.Reply, address, cancellationToken);
+        Caller caller, string address, bool isOn, CancellationToken cancellationToken)
+    {
+        var task = isOn ? MemberTask.StartReply : MemberTask.Reply;
+        return lookup.User(caller, Permission.ChangeMailbox, task, address, cancellationToken);
+    }
 
     private async Task<Refusal?> ChangeAsync(
         Caller caller, AccountRecord account, AutoReply? reply, CancellationToken cancellationToken)
     {
         var old = await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken);
-        reply = reply is { IsOff: false } ? reply with { SetBy = caller.In(account).Stored } : reply;
-        var action = reply is null ? "reply.remove" : reply.IsOff ? "reply.off" : "reply.set";
+        if (reply is { IsOff: false })
+        {
+            reply = reply with { SetBy = caller.In(account).Stored };
+        }
+
+        var action = reply switch
+        {
+            null => "reply.remove",
+            { IsOff: true } => "reply.off",
+            _ => "reply.set",
+        };
         using var audit = caller.Audit(action, account)
             .Set("subject", old?.Subject, reply?.Subject).Set("text", old?.Text, reply?.Text)
             .Set("from", old?.From, reply?.From).Set("until", old?.Until, reply?.Until)

@@ -19,9 +19,11 @@ internal sealed class ForwardingOperations(
 {
     /// <summary>Returns the alias that forwards the user's mail, or null if the mail is not forwarded.</summary>
     public static async ValueTask<AliasRecord?> FindAliasAsync(
-        AccountRecord account, IDirectoryStore directory, CancellationToken cancellationToken) =>
-        await directory.FindAliasAsync(account.LocalPart, account.DomainName, cancellationToken) is { } alias
-        && alias.Domain == account.Domain ? alias : null;
+        AccountRecord account, IDirectoryStore directory, CancellationToken cancellationToken)
+    {
+        var alias = await directory.FindAliasAsync(account.LocalPart, account.DomainName, cancellationToken);
+        return alias is not null && alias.Domain == account.Domain ? alias : null;
+    }
 
     public Task<Outcome<ForwardingView>> FindAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
@@ -42,21 +44,21 @@ internal sealed class ForwardingOperations(
                 return invalid;
             }
 
-            var keepsCopy = wanted.KeepsCopy || wanted.Targets.Any(target => IsOwn(account, target));
-            ImmutableArray<string> targets =
-            [
-                .. keepsCopy ? (string[])[account.Address] : [],
-                .. wanted.Targets.Where(target => !IsOwn(account, target)).Distinct(StringComparer.OrdinalIgnoreCase),
-            ];
+            var targets = TargetsOf(account, wanted);
             if (await StoreAsync(caller, account, targets, wanted.Replaces, cancellationToken) is { } conflict)
             {
                 return conflict;
             }
 
-            caller.Warn(account.MayForwardOutside ? null
-                : "Forwarding to outside addresses is turned off for this user. Such mail stays in the mailbox.");
+            if (!account.MayForwardOutside)
+            {
+                caller.Warn(
+                    "Forwarding to outside addresses is turned off for this user. Such mail stays in the mailbox.");
+            }
+
             var view = View(account, targets);
-            return view with { Warnings = await aliasTargets.WarningsAsync(caller, view.Targets, cancellationToken) };
+            var warnings = await aliasTargets.WarningsAsync(caller, view.Targets, cancellationToken);
+            return view with { Warnings = warnings };
         });
 
     public Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken) =>
@@ -71,11 +73,23 @@ internal sealed class ForwardingOperations(
             return null;
         });
 
-    private static Refusal? Check(AccountRecord account, NewForwarding wanted) =>
-        wanted.Targets.Count > AliasTargets.CountMax || wanted.Targets.All(target => IsOwn(account, target))
-            ? Refusal.Invalid(
-                "The list of targets", $"Name 1 to {AliasTargets.CountMax} addresses, not only the user's own.")
-            : AliasTargets.Check(wanted.Targets, mayBeCatchAll: false);
+    private static Refusal? Check(AccountRecord account, NewForwarding wanted)
+    {
+        if (wanted.Targets.Count > AliasTargets.CountMax || wanted.Targets.All(target => IsOwn(account, target)))
+        {
+            return Refusal.Invalid(
+                "The list of targets", $"Name 1 to {AliasTargets.CountMax} addresses, not only the user's own.");
+        }
+
+        return AliasTargets.Check(wanted.Targets, mayBeCatchAll: false);
+    }
+
+    private static ImmutableArray<string> TargetsOf(AccountRecord account, NewForwarding wanted)
+    {
+        var keepsCopy = wanted.KeepsCopy || wanted.Targets.Any(target => IsOwn(account, target));
+        var others = wanted.Targets.Where(target => !IsOwn(account, target)).Distinct(StringComparer.OrdinalIgnoreCase);
+        return keepsCopy ? [account.Address, .. others] : [.. others];
+    }
 
     private static ForwardingView View(AccountRecord account, ImmutableArray<string> targets) => new(
         [.. targets.Where(target => !IsOwn(account, target))], targets.Any(target => IsOwn(account, target)));
@@ -112,18 +126,20 @@ internal sealed class ForwardingOperations(
         using var audit = caller.Audit("forwarding.set", account).Set("targets", alias?.Targets, targets);
         var change = await engine.ChangeAsync(
             DirectoryScope.Of(account), ChangeNotice.Of(account),
-            async session =>
-            {
-                if (await session.FindAccountAsync(account.Id) is not { } current)
-                {
-                    return DirectoryChange.NotFound;
-                }
-
-                await session.DeleteAliasAsync(current.Domain, Folded.LocalPart(current.LocalPart));
-                await session.InsertAliasesAsync(current.Domain, [(current.LocalPart, targets)]);
-                return DirectoryChange.Done;
-            },
-            cancellationToken);
+            session => ReplaceAliasAsync(session, account, targets), cancellationToken);
         return Refusal.From(change, "user", account.Address);
+    }
+
+    private static async ValueTask<DirectoryChange> ReplaceAliasAsync(
+        ISqlSession session, AccountRecord account, ImmutableArray<string> targets)
+    {
+        if (await session.FindAccountAsync(account.Id) is not { } current)
+        {
+            return DirectoryChange.NotFound;
+        }
+
+        await session.DeleteAliasAsync(current.Domain, Folded.LocalPart(current.LocalPart));
+        await session.InsertAliasesAsync(current.Domain, [(current.LocalPart, targets)]);
+        return DirectoryChange.Done;
     }
 }

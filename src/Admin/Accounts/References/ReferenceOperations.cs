@@ -19,8 +19,12 @@ internal sealed class ReferenceOperations(
         lookup.User(caller, Permission.ReadMailbox, address, cancellationToken)
         .RunAsync<UserReferencesView>(async user =>
         {
-            var found = !caller.May(Permission.ReadTenant) ? []
-                : await FindAsync(caller, AddressChange.Remove(user), skipsQueue: true, cancellationToken);
+            List<ReferenceView> found = [];
+            if (caller.May(Permission.ReadTenant))
+            {
+                found = await FindAsync(caller, AddressChange.Remove(user), skipsQueue: true, cancellationToken);
+            }
+
             var direct = found.Where(static one => one.Kind == "alias").SelectMany(static one => one.Names);
             var aliases = await store.ListAliasesAsync(user, cancellationToken);
             return new UserReferencesView([.. aliases.Union(direct)], found);
@@ -45,16 +49,21 @@ internal sealed class ReferenceOperations(
     public async Task<Outcome<List<ReferenceView>>> PreviewUsersAsync(
         Caller caller, IReadOnlyList<string> addresses, CancellationToken cancellationToken)
     {
-        var users = caller.Require(Permission.ReadAccess)
-            ?? await lookup.FindUsersAsync(caller, addresses, cancellationToken);
+        if (caller.Require(Permission.ReadAccess) is { } denied)
+        {
+            return denied;
+        }
+
+        var users = await lookup.FindUsersAsync(caller, addresses, cancellationToken);
         if (users.IsRefused)
         {
             return users.Refusal;
         }
 
         var report = new ReferenceReport(caller.IsHost);
-        foreach (var names in users.Value.GroupBy(
-            static user => new DomainRecord(user.Domain, user.Tenant, user.DomainName), static user => user.LocalPart))
+        var namesByDomain = users.Value.GroupBy(
+            static user => new DomainRecord(user.Domain, user.Tenant, user.DomainName), static user => user.LocalPart);
+        foreach (var names in namesByDomain)
         {
             _ = await store.FindAsync(AddressChange.Remove(names.Key, names.Distinct()), report, cancellationToken);
         }
@@ -70,37 +79,58 @@ internal sealed class ReferenceOperations(
             return denied;
         }
 
-        if (!MailAddressText.TrySplit(address, out var localPart, out var name, out _)
-            || await directory.FindAliasAsync(localPart, name, cancellationToken) is not { } alias
-            || await lookup.FindDomainAsync(caller, alias.DomainName, cancellationToken) is not { } domain)
+        if (!MailAddressText.TrySplit(address, out var localPart, out var name, out _))
         {
             return Refusal.NotFound("alias", address);
         }
 
-        // The address of a user's forwarding stays in use, and a target *@domain does not mean the catch-all.
-        var isReferable = localPart != AliasRecord.CatchAll
-            && await directory.FindAccountAsync(localPart, name, cancellationToken) is null;
-        return new RemovalView(address, !isReferable ? []
-            : await FindAsync(caller, AddressChange.Remove(domain, [localPart]), skipsQueue, cancellationToken));
+        if (await directory.FindAliasAsync(localPart, name, cancellationToken) is not { } alias)
+        {
+            return Refusal.NotFound("alias", address);
+        }
+
+        if (await lookup.FindDomainAsync(caller, alias.DomainName, cancellationToken) is not { } domain)
+        {
+            return Refusal.NotFound("alias", address);
+        }
+
+        // A target *@domain does not mean the catch-all.
+        if (localPart == AliasRecord.CatchAll)
+        {
+            return new RemovalView(address, []);
+        }
+
+        // The address of a user's forwarding stays in use.
+        if (await directory.FindAccountAsync(localPart, name, cancellationToken) is not null)
+        {
+            return new RemovalView(address, []);
+        }
+
+        var found = await FindAsync(caller, AddressChange.Remove(domain, [localPart]), skipsQueue, cancellationToken);
+        return new RemovalView(address, found);
     }
 
     public Task<Outcome<RemovalView>> PreviewDomainAsync(
         Caller caller, string name, bool skipsQueue, CancellationToken cancellationToken) =>
         lookup.Domain(caller, Permission.ReadTenant, name, cancellationToken).RunAsync<RemovalView>(async domain =>
-            new RemovalView(
-                domain.Name, await FindAsync(caller, AddressChange.Remove(domain), skipsQueue, cancellationToken)));
+        {
+            var found = await FindAsync(caller, AddressChange.Remove(domain), skipsQueue, cancellationToken);
+            return new RemovalView(domain.Name, found);
+        });
 
     public Task<Outcome<RemovalView>> PreviewTenantAsync(
         Caller caller, string name, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeHost, name, cancellationToken).RunAsync<RemovalView>(async tenant =>
-            tenant.Domains > 0
-                ? Refusal.InUse("The tenant is not empty", $"{name} has domains; remove them first.")
-                : new RemovalView(
-                    tenant.Name,
-                    [
-                        .. routed.ReferencesTo(tenant.Name),
-                        .. ReferenceView.Of(await store.FindOwnedAsync(tenant.Id, cancellationToken)),
-                    ]));
+        {
+            if (tenant.Domains > 0)
+            {
+                return Refusal.InUse("The tenant is not empty", $"{name} has domains; remove them first.");
+            }
+
+            var routes = routed.ReferencesTo(tenant.Name);
+            var owned = await store.FindOwnedAsync(tenant.Id, cancellationToken);
+            return new RemovalView(tenant.Name, [.. routes, .. ReferenceView.Of(owned)]);
+        });
 
     /// <summary>Lists what a conversion ends and hands over. The caller has been checked.</summary>
     public async Task<RenameView> PreviewAsync(
@@ -118,18 +148,29 @@ internal sealed class ReferenceOperations(
     /// <summary>Warns that aliases lead to a new user, because they may have been meant for an earlier one.</summary>
     public async Task WarnOfInheritedAsync(Caller caller, string address, CancellationToken cancellationToken)
     {
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is { } user
-            && (await store.ListAliasesAsync(user, cancellationToken)).FindAll(
-                alias => !alias.StartsWith(user.LocalPart + "@", StringComparison.OrdinalIgnoreCase)) is [_, ..] found)
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+        {
+            return;
+        }
+
+        var aliases = await store.ListAliasesAsync(user, cancellationToken);
+        var ownPrefix = user.LocalPart + "@";
+        var found = aliases.FindAll(alias => !alias.StartsWith(ownPrefix, StringComparison.OrdinalIgnoreCase));
+        if (found.Count > 0)
         {
             caller.Warn($"Existing aliases lead to {user.Address}: {NameList.Write(found)}.");
         }
     }
 
     private async Task<List<ReferenceView>> FindAsync(
-        Caller caller, AddressChange change, bool skipsQueue, CancellationToken cancellationToken) => ReferenceView.Of(
-        await store.FindAsync(change, new(caller.IsHost) { SkipsQueue = skipsQueue }, cancellationToken))
-        .FindAll(one => one.Kind != UserReferences.AdministratorKind || caller.May(Permission.ReadAccess));
+        Caller caller, AddressChange change, bool skipsQueue, CancellationToken cancellationToken)
+    {
+        var empty = new ReferenceReport(caller.IsHost) { SkipsQueue = skipsQueue };
+        var report = await store.FindAsync(change, empty, cancellationToken);
+        var seesAdministrators = caller.May(Permission.ReadAccess);
+        return ReferenceView.Of(report)
+            .FindAll(one => seesAdministrators || one.Kind != UserReferences.AdministratorKind);
+    }
 }
 
 internal static class ReferenceWarnings
@@ -138,26 +179,37 @@ internal static class ReferenceWarnings
     /// Records the references that stay, because nobody reads the warnings of a SCIM client. The tenant's help desk can
     /// read the entry, so it has neither administrators nor what the host has found (invariant I9).
     /// </summary>
-    public static void SetAffected(this AuditEntry entry, Caller caller, IEnumerable<ReferenceView>? found) =>
-        entry.Set("affects", "", string.Join(' ', ReferenceView.NotesOf(
-            (found ?? []).Where(one => !caller.IsHost && one.Kind != UserReferences.AdministratorKind))));
+    public static void SetAffected(this AuditEntry entry, Caller caller, IEnumerable<ReferenceView>? found)
+    {
+        var visible = (found ?? []).Where(one => !caller.IsHost && one.Kind != UserReferences.AdministratorKind);
+        entry.Set("affects", "", string.Join(' ', ReferenceView.NotesOf(visible)));
+    }
 
     /// <summary>Warns of the references that the preview has found, unless the change was refused.</summary>
     public static Refusal? WarnUnless(this RenameView? preview, Caller caller, Refusal? refusal)
     {
-        foreach (var note in refusal is null ? preview?.Notes ?? [] : [])
+        if (refusal is not null || preview is null)
+        {
+            return refusal;
+        }
+
+        foreach (var note in preview.Notes)
         {
             caller.Warn(note);
         }
 
-        return refusal;
+        return null;
     }
 
     /// <summary>If a removal was done, warns of the references that its preview has found.</summary>
     public static void WarnIfDone(this Outcome<RemovalView> preview, Caller caller, DirectoryChange change)
     {
-        foreach (var note in ReferenceView.NotesOf(
-            change == DirectoryChange.Done && !preview.IsRefused ? preview.Value.References : []))
+        if (change != DirectoryChange.Done || preview.IsRefused)
+        {
+            return;
+        }
+
+        foreach (var note in ReferenceView.NotesOf(preview.Value.References))
         {
             caller.Warn(note);
         }

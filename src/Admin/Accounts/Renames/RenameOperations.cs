@@ -50,14 +50,22 @@ internal sealed class RenameOperations(
         }
 
         var renamed = $"{localPart}@{domain.Name}";
-        var report = await FindAsync(
-            caller, DomainName.FoldAddress(renamed) == DomainName.FoldAddress(user.Address) ? null
-                : AddressChange.Rename(user, localPart, domain.Name, wanted.KeepAlias),
-            wanted.DryRun, cancellationToken);
+        var isOnlySpelling = DomainName.FoldAddress(renamed) == DomainName.FoldAddress(user.Address);
+        var change = isOnlySpelling ? null : AddressChange.Rename(user, localPart, domain.Name, wanted.KeepAlias);
+        var report = await FindAsync(caller, change, wanted.DryRun, cancellationToken);
         using var audit = caller.Audit("user.rename", user).Set("address", user.Address, renamed)
             .Set("keepAlias", null, wanted.KeepAlias);
-        var result = wanted.DryRun ? await store.CheckAsync(user, localPart, domain, cancellationToken)
-            : await store.RenameUserAsync(user, localPart, domain, wanted.KeepAlias, caller.Party, cancellationToken);
+        DirectoryChange result;
+        if (wanted.DryRun)
+        {
+            result = await store.CheckAsync(user, localPart, domain, cancellationToken);
+        }
+        else
+        {
+            result = await store.RenameUserAsync(
+                user, localPart, domain, wanted.KeepAlias, caller.Party, cancellationToken);
+        }
+
         return result switch
         {
             DirectoryChange.Done => RenameView.Of(renamed, report, [$"Mail clients must log in as {renamed}."]),
@@ -87,22 +95,33 @@ internal sealed class RenameOperations(
         }
 
         var isOnlySpelling = DomainName.ToAscii(wanted.Name) == DomainName.ToAscii(domain.Name);
-        var report = await FindAsync(
-            caller, isOnlySpelling ? null : AddressChange.Rename(domain, wanted.Name, wanted.KeepAlias), wanted.DryRun,
-            cancellationToken);
+        var change = isOnlySpelling ? null : AddressChange.Rename(domain, wanted.Name, wanted.KeepAlias);
+        var report = await FindAsync(caller, change, wanted.DryRun, cancellationToken);
         using var audit = caller.Audit("domain.rename", domain).Set("name", domain.Name, wanted.Name)
             .Set("keepAlias", null, wanted.KeepAlias);
-        var result = wanted.DryRun ? await store.CheckAsync(domain, wanted.Name, cancellationToken)
-            : await store.RenameDomainAsync(domain, wanted.Name, wanted.KeepAlias, cancellationToken);
+        DirectoryChange result;
+        if (wanted.DryRun)
+        {
+            result = await store.CheckAsync(domain, wanted.Name, cancellationToken);
+        }
+        else
+        {
+            result = await store.RenameDomainAsync(domain, wanted.Name, wanted.KeepAlias, cancellationToken);
+        }
+
         if (result != DirectoryChange.Done)
         {
-            return Refusal.From(
-                result, "domain", result == DirectoryChange.NotFound ? name : wanted.Name)!;
+            return Refusal.From(result, "domain", result == DirectoryChange.NotFound ? name : wanted.Name)!;
         }
 
         await router.RefreshAsync([wanted.Name], cancellationToken);
+        if (isOnlySpelling)
+        {
+            return RenameView.Of(wanted.Name, report, []);
+        }
+
         return RenameView.Of(
-            wanted.Name, report, isOnlySpelling ? [] :
+            wanted.Name, report,
             [
                 $"Publish the DNS records of {wanted.Name}. Its mail is unsigned until its DKIM keys are there.",
                 $"Mail clients must log in with addresses in {wanted.Name}.",
@@ -116,9 +135,18 @@ internal sealed class RenameOperations(
         {
             using var audit =
                 caller.Audit("tenant.rename", tenant.Id, tenant.Name).Set("name", tenant.Name, wanted.Name);
-            var change = !wanted.DryRun ? await store.RenameTenantAsync(tenant.Id, wanted.Name, cancellationToken)
-                : await lookup.FindTenantAsync(caller, wanted.Name, cancellationToken) is { } other
-                && other.Id != tenant.Id ? DirectoryChange.AlreadyExists : DirectoryChange.Done;
+            DirectoryChange change;
+            if (wanted.DryRun)
+            {
+                var other = await lookup.FindTenantAsync(caller, wanted.Name, cancellationToken);
+                var isTaken = other is not null && other.Id != tenant.Id;
+                change = isTaken ? DirectoryChange.AlreadyExists : DirectoryChange.Done;
+            }
+            else
+            {
+                change = await store.RenameTenantAsync(tenant.Id, wanted.Name, cancellationToken);
+            }
+
             if (change != DirectoryChange.Done)
             {
                 return Refusal.From(change, "tenant", change == DirectoryChange.NotFound ? name : wanted.Name)!;
@@ -136,8 +164,12 @@ internal sealed class RenameOperations(
             return refusal;
         }
 
-        if (await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain
-            || await directory.FindTenantAsync(domain.Tenant, cancellationToken) is not { } owner)
+        if (await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain)
+        {
+            return Refusal.NotFound("domain", name);
+        }
+
+        if (await directory.FindTenantAsync(domain.Tenant, cancellationToken) is not { } owner)
         {
             return Refusal.NotFound("domain", name);
         }
@@ -152,21 +184,22 @@ internal sealed class RenameOperations(
             return ended;
         }
 
-        caller.Warn(domain.Tenant != tenant.Id && tenant.Domains >= tenant.Limits.Domains
-            ? $"With {domain.Name}, {tenant.Name} exceeds its domain limit." : null);
-        var report = await FindAsync(
-            caller, domain.Tenant == tenant.Id ? null : AddressChange.Move(domain, tenant.Id), wanted.DryRun,
-            cancellationToken);
-
-        // A client that stops waiting must not leave the move half done.
-        var result = wanted.DryRun ? await move.CheckAsync(domain, tenant.Id, cancellationToken)
-            : await move.MoveAccountsAsync(domain, tenant.Id, CancellationToken.None);
-        if (result == DirectoryChange.Done && !wanted.DryRun)
+        var changesTenant = domain.Tenant != tenant.Id;
+        if (changesTenant && tenant.Domains >= tenant.Limits.Domains)
         {
-            // Each tenant gets an entry, and neither learns the name of the other.
-            using var audit = caller.Audit("domain.move", domain.Tenant, domain.Name).Set("tenant", owner.Name, null);
-            audit.Add("domain.move", tenant.Id, domain.Name).Set("tenant", null, tenant.Name);
-            result = await move.FinishAsync(domain, tenant.Id, CancellationToken.None);
+            caller.Warn($"With {domain.Name}, {tenant.Name} exceeds its domain limit.");
+        }
+
+        var change = changesTenant ? AddressChange.Move(domain, tenant.Id) : null;
+        var report = await FindAsync(caller, change, wanted.DryRun, cancellationToken);
+        DirectoryChange result;
+        if (wanted.DryRun)
+        {
+            result = await move.CheckAsync(domain, tenant.Id, cancellationToken);
+        }
+        else
+        {
+            result = await MoveAsync(caller, domain, owner.Name, tenant);
         }
 
         return result switch
@@ -178,12 +211,33 @@ internal sealed class RenameOperations(
         };
     }
 
+    /// <summary>Cannot be cancelled, because a client that stops waiting must not leave the move half done.</summary>
+    private async Task<DirectoryChange> MoveAsync(
+        Caller caller, DomainRecord domain, string oldTenantName, TenantState tenant)
+    {
+        var result = await move.MoveAccountsAsync(domain, tenant.Id, CancellationToken.None);
+        if (result != DirectoryChange.Done)
+        {
+            return result;
+        }
+
+        // Each tenant gets an entry, and neither learns the name of the other.
+        using var audit = caller.Audit("domain.move", domain.Tenant, domain.Name).Set("tenant", oldTenantName, null);
+        audit.Add("domain.move", tenant.Id, domain.Name).Set("tenant", null, tenant.Name);
+        return await move.FinishAsync(domain, tenant.Id, CancellationToken.None);
+    }
+
     /// <param name="change">Null if no address changes its meaning.</param>
     private async Task<ReferenceReport> FindAsync(
         Caller caller, AddressChange? change, bool isDryRun, CancellationToken cancellationToken)
     {
         var report = new ReferenceReport(caller.IsHost) { UsesNewNames = !isDryRun };
-        return change is null ? report : await references.FindAsync(change, report, cancellationToken);
+        if (change is null)
+        {
+            return report;
+        }
+
+        return await references.FindAsync(change, report, cancellationToken);
     }
 
     /// <summary>Returns null if the caller may give the user that address, provided that it is free.</summary>
@@ -214,25 +268,49 @@ internal sealed class RenameOperations(
                 "A user stays with the tenant. Move the whole domain, or export the mailbox and import it there.");
         }
 
-        if (caller.IsHost || domain.Id == user.Domain
-            || await limits.FindAsync(new LimitTarget.Mailbox(user.Id.Mailbox), cancellationToken) is not { } old
-            || await limits.FindAsync(new LimitTarget.Domain(domain.Name), cancellationToken) is not { } there)
+        if (caller.IsHost || domain.Id == user.Domain)
+        {
+            return null;
+        }
+
+        return await RefuseHigherLimitsAsync(user, domain, cancellationToken);
+    }
+
+    private async Task<Refusal?> RefuseHigherLimitsAsync(
+        AccountRecord user, DomainRecord domain, CancellationToken cancellationToken)
+    {
+        if (await limits.FindAsync(new LimitTarget.Mailbox(user.Id.Mailbox), cancellationToken) is not { } old)
+        {
+            return null;
+        }
+
+        if (await limits.FindAsync(new LimitTarget.Domain(domain.Name), cancellationToken) is not { } there)
         {
             return null;
         }
 
         old = await parties.WithoutExceptionsAsync(old, cancellationToken);
         there = await parties.WithoutExceptionsAsync(there, cancellationToken);
-        return QuotaOperations.MayLower(quotas.ByParty(old), quotas.ByParty(old with { Domain = there.Domain }))
-            ? null
-            : Refusal.Forbidden($"{domain.Name} has higher limits, so only the host can move the user there.");
+        var before = quotas.ByParty(old);
+        var after = quotas.ByParty(old with { Domain = there.Domain });
+        if (QuotaOperations.MayLower(before, after))
+        {
+            return null;
+        }
+
+        return Refusal.Forbidden($"{domain.Name} has higher limits, so only the host can move the user there.");
     }
 
     private async Task<List<string>> NotesAsync(TenantState tenant)
     {
-        List<string> notes = tenant.Terms.IsSuspended ? [$"{tenant.Name} is suspended, and so is this domain now."]
-            : [];
-        if (await limits.UsedByTenantAsync(tenant.Id, CancellationToken.None) >= tenant.Limits.Octets)
+        var notes = new List<string>();
+        if (tenant.Terms.IsSuspended)
+        {
+            notes.Add($"{tenant.Name} is suspended, and so is this domain now.");
+        }
+
+        var used = await limits.UsedByTenantAsync(tenant.Id, CancellationToken.None);
+        if (used >= tenant.Limits.Octets)
         {
             notes.Add($"{tenant.Name} has now reached its storage limit, so new mail for it is refused.");
         }
