@@ -30,62 +30,18 @@ internal sealed class DirectoryOperations(
         }
 
         var row = found.Value;
-        return new DirectoryView(
-            row.TenantName, DirectorySettings.Parse(row.Settings),
-            await store.CountUsersAsync(row.Tenant, cancellationToken), row.ClaimedUntil > time.GetUtcNow(),
-            row.NextSync, row.LastSuccess,
-            row.Report is null ? null : JsonSerializer.Deserialize(row.Report, DirectoryJson.Default.SyncReport));
+        var settings = DirectorySettings.Parse(row.Settings);
+        var users = await store.CountUsersAsync(row.Tenant, cancellationToken);
+        var isSyncing = row.ClaimedUntil > time.GetUtcNow();
+        var report = row.Report is null
+            ? null : JsonSerializer.Deserialize(row.Report, DirectoryJson.Default.SyncReport);
+        return new DirectoryView(row.TenantName, settings, users, isSyncing, row.NextSync, row.LastSuccess, report);
     }
 
     public Task<Outcome<DirectoryView>> SetAsync(
         Caller caller, string tenant, DirectoryRequest request, CancellationToken cancellationToken) =>
-        lookup.Tenant(caller, Permission.ChangeTenant, tenant, cancellationToken).RunAsync<DirectoryView>(async found =>
-        {
-            var row = await store.FindAsync(found.Id, cancellationToken);
-            var before = row is null ? null : DirectorySettings.Parse(row.Settings);
-            var domains = await tenants.ListDomainsAsync(found.Id, 1, cancellationToken);
-            var applied = DirectoryRequestRules.Apply(before, request, domains.FirstOrDefault());
-            if (applied.IsRefused)
-            {
-                return applied.Refusal;
-            }
-
-            var settings = applied.Value;
-            if ((CheckServers(settings) ?? CheckPassword(caller, request.BindPassword, before, settings))
-                is { } refusal)
-            {
-                return refusal;
-            }
-
-            // The key may also be in the certificate's own text.
-            var keyText = string.IsNullOrWhiteSpace(request.ClientKey) ? null : request.ClientKey;
-            var key = settings.ClientCertificate is not { } certificate ? null
-                : DirectoryRequestRules.KeyOf(certificate, keyText ?? request.ClientCertificate ?? "") is { } pem
-                    ? secrets.ProtectText(SecretColumns.DirectoryClientKey, pem)
-                : keyText is null && certificate == before?.ClientCertificate ? row?.ClientKey : null;
-            if (key is null && (settings.ClientCertificate ?? keyText) is not null)
-            {
-                return Refusal.Invalid(
-                    "The client key",
-                    "Give the client certificate together with its own key, in PEM and not encrypted.");
-            }
-
-            var password = request.BindPassword is { } given
-                ? secrets.ProtectText(SecretColumns.DirectoryPassword, given)
-                : settings.BindDn is null ? null : row?.BindPassword;
-            using var audit = caller.Audit("directory.set", found.Id, found.Name);
-            var old = before is null ? [] : DirectoryText.Settings(before).ToDictionary();
-            foreach (var (name, value) in DirectoryText.Settings(settings))
-            {
-                _ = audit.Set(name.ToLowerInvariant(), old.GetValueOrDefault(name), value);
-            }
-
-            _ = audit.Set("bind password", null, request.BindPassword is null ? null : "changed");
-            _ = await store.SetAsync(
-                found.Id, JsonSerializer.Serialize(settings, DirectoryJson.Default.DirectorySettings), password, key,
-                settings.Interval, cancellationToken);
-            return await FindAsync(caller, tenant, cancellationToken);
-        });
+        lookup.Tenant(caller, Permission.ChangeTenant, tenant, cancellationToken)
+        .RunAsync(found => ApplyAsync(caller, tenant, found, request, cancellationToken));
 
     public async Task<Refusal?> RemoveAsync(Caller caller, string tenant, CancellationToken cancellationToken)
     {
@@ -144,8 +100,83 @@ internal sealed class DirectoryOperations(
         Caller caller, string tenant, SyncRequest request, CancellationToken cancellationToken)
     {
         var found = await FindRowAsync(caller, Permission.ChangeTenant, tenant, cancellationToken);
-        return found.IsRefused ? found.Refusal
-            : await sync.RunAsync(caller, found.Value.Tenant, request, isScheduled: false).WaitAsync(cancellationToken);
+        if (found.IsRefused)
+        {
+            return found.Refusal;
+        }
+
+        var run = sync.RunAsync(caller, found.Value.Tenant, request, isScheduled: false);
+        return await run.WaitAsync(cancellationToken);
+    }
+
+    private async Task<Outcome<DirectoryView>> ApplyAsync(
+        Caller caller, string tenant, TenantState found, DirectoryRequest request, CancellationToken cancellationToken)
+    {
+        var row = await store.FindAsync(found.Id, cancellationToken);
+        var before = row is null ? null : DirectorySettings.Parse(row.Settings);
+        var domains = await tenants.ListDomainsAsync(found.Id, 1, cancellationToken);
+        var applied = DirectoryRequestRules.Apply(before, request, domains.FirstOrDefault());
+        if (applied.IsRefused)
+        {
+            return applied.Refusal;
+        }
+
+        var settings = applied.Value;
+        if ((CheckServers(settings) ?? CheckPassword(caller, request.BindPassword, before, settings)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var key = ClientKeyToStore(request, before, settings, row?.ClientKey);
+        var needsKey = settings.ClientCertificate is not null || !string.IsNullOrWhiteSpace(request.ClientKey);
+        if (needsKey && key is null)
+        {
+            return Refusal.Invalid(
+                "The client key", "Give the client certificate together with its own key, in PEM and not encrypted.");
+        }
+
+        var password = BindPasswordToStore(request, settings, row?.BindPassword);
+        using var audit = caller.Audit("directory.set", found.Id, found.Name);
+        var old = before is null ? [] : DirectoryText.Settings(before).ToDictionary();
+        foreach (var (name, value) in DirectoryText.Settings(settings))
+        {
+            _ = audit.Set(name.ToLowerInvariant(), old.GetValueOrDefault(name), value);
+        }
+
+        _ = audit.Set("bind password", null, request.BindPassword is null ? null : "changed");
+        var json = JsonSerializer.Serialize(settings, DirectoryJson.Default.DirectorySettings);
+        _ = await store.SetAsync(found.Id, json, password, key, settings.Interval, cancellationToken);
+        return await FindAsync(caller, tenant, cancellationToken);
+    }
+
+    /// <summary>Returns the encrypted key, or null if there is no client certificate or no key that fits it.</summary>
+    private byte[]? ClientKeyToStore(
+        DirectoryRequest request, DirectorySettings? before, DirectorySettings settings, byte[]? stored)
+    {
+        if (settings.ClientCertificate is not { } certificate)
+        {
+            return null;
+        }
+
+        // The key may also be in the certificate's own text.
+        var keyText = string.IsNullOrWhiteSpace(request.ClientKey) ? null : request.ClientKey;
+        if (DirectoryRequestRules.KeyOf(certificate, keyText ?? request.ClientCertificate ?? "") is { } pem)
+        {
+            return secrets.ProtectText(SecretColumns.DirectoryClientKey, pem);
+        }
+
+        var keepsKey = keyText is null && certificate == before?.ClientCertificate;
+        return keepsKey ? stored : null;
+    }
+
+    private byte[]? BindPasswordToStore(DirectoryRequest request, DirectorySettings settings, byte[]? stored)
+    {
+        if (request.BindPassword is { } given)
+        {
+            return secrets.ProtectText(SecretColumns.DirectoryPassword, given);
+        }
+
+        return settings.BindDn is null ? null : stored;
     }
 
     private static Refusal? CheckPassword(
@@ -153,27 +184,65 @@ internal sealed class DirectoryOperations(
     {
         if (password is not null)
         {
-            return settings.BindDn is null
-                ? Refusal.Invalid("The bind password", "Give the name of the bind account too.")
-                : password.Length is 0 or > PasswordText.LengthMax || password.Any(char.IsControl)
-                    ? Refusal.Invalid(
-                        "The bind password", $"Use 1 to {PasswordText.LengthMax} characters and no control characters.")
-                : null;
+            return CheckNewPassword(password, settings);
         }
 
-        // Otherwise an administrator who does not know the stored password could send it to a server of their own.
-        var isKept = before is not null && before.BindDn == settings.BindDn && (caller.IsHost
-            || (before.Servers.SequenceEqual(settings.Servers) && before.Domain == settings.Domain
-                && before.CaCertificates == settings.CaCertificates));
-        return settings.BindDn is null || isKept ? null : new Refusal(
+        if (settings.BindDn is null || MayKeepPassword(caller, before, settings))
+        {
+            return null;
+        }
+
+        return new Refusal(
             RefusalKind.Invalid, "The bind password is missing",
             "Give the password with a new bind account, and again when the servers, the domain or the CA change.");
     }
 
-    private Refusal? CheckServers(DirectorySettings settings) => settings.Servers
-        .Select(server => connector.RefusalOf(LdapServer.Parse(server)!) is { } reason
-            ? new Refusal(RefusalKind.Invalid, $"The server {server} cannot be used", reason) : null)
-        .FirstOrDefault(static refusal => refusal is not null);
+    private static Refusal? CheckNewPassword(string password, DirectorySettings settings)
+    {
+        if (settings.BindDn is null)
+        {
+            return Refusal.Invalid("The bind password", "Give the name of the bind account too.");
+        }
+
+        if (password.Length is 0 or > PasswordText.LengthMax || password.Any(char.IsControl))
+        {
+            return Refusal.Invalid(
+                "The bind password", $"Use 1 to {PasswordText.LengthMax} characters and no control characters.");
+        }
+
+        return null;
+    }
+
+    private static bool MayKeepPassword(Caller caller, DirectorySettings? before, DirectorySettings settings)
+    {
+        if (before is null || before.BindDn != settings.BindDn)
+        {
+            return false;
+        }
+
+        if (caller.IsHost)
+        {
+            return true;
+        }
+
+        // An administrator who does not know the stored password must not send it to a server of their own.
+        return before.Servers.SequenceEqual(settings.Servers)
+            && before.Domain == settings.Domain
+            && before.CaCertificates == settings.CaCertificates;
+    }
+
+    private Refusal? CheckServers(DirectorySettings settings)
+    {
+        foreach (var server in settings.Servers)
+        {
+            if (connector.RefusalOf(LdapServer.Parse(server)!) is { } reason)
+            {
+                return new Refusal(RefusalKind.Invalid, $"The server {server} cannot be used", reason);
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>Only a dry run finds everything that would fail or stop a sync.</summary>
     private async Task<DirectoryCheck> TestSyncAsync(
@@ -187,31 +256,57 @@ internal sealed class DirectoryOperations(
         }
 
         var report = run.Value;
-        return new("sync", report.Problem is null, report is { Result: SyncReport.Failed }
-            ? $"A sync would fail. {report.Problem}"
-            : DirectoryText.Summary(report)
-                + (report.Warnings.Count > 0 ? " There are warnings, which a dry run of the sync lists." : ""));
+        return new("sync", report.Problem is null, DescribeDryRun(report));
+    }
+
+    private static string DescribeDryRun(SyncReport report)
+    {
+        if (report is { Result: SyncReport.Failed })
+        {
+            return $"A sync would fail. {report.Problem}";
+        }
+
+        var summary = DirectoryText.Summary(report);
+        if (report.Warnings.Count > 0)
+        {
+            summary += " There are warnings, which a dry run of the sync lists.";
+        }
+
+        return summary;
     }
 
     private async Task<DirectoryCheck> TestUserAsync(
         Caller caller, TenantDirectoryRow row, string address, string password, CancellationToken cancellationToken)
     {
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { DirectoryKey: { } key } user
-            || user.Tenant != row.Tenant)
+        var user = await lookup.FindUserAsync(caller, address, cancellationToken);
+        if (user?.DirectoryKey is not { } key || user.Tenant != row.Tenant)
         {
             return new(address, false, "No user with this address has been copied from the directory. Sync first.");
         }
 
-        var refusal = await client.CheckPasswordAsync(row, key, password, cancellationToken)
-            ?? (user.Suspended ? "The directory accepts the password, but the user is suspended here." : null);
-        return new(address, refusal is null, refusal ?? "The directory accepts the password.");
+        if (await client.CheckPasswordAsync(row, key, password, cancellationToken) is { } refusal)
+        {
+            return new(address, false, refusal);
+        }
+
+        if (user.Suspended)
+        {
+            return new(address, false, "The directory accepts the password, but the user is suspended here.");
+        }
+
+        return new(address, true, "The directory accepts the password.");
     }
 
     private Task<Outcome<TenantDirectoryRow>> FindRowAsync(
         Caller caller, Permission permission, string tenant, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, permission, tenant, cancellationToken).RunAsync<TenantDirectoryRow>(async found =>
         {
-            return await store.FindAsync(found.Id, cancellationToken) is { } row ? row : new Refusal(
+            if (await store.FindAsync(found.Id, cancellationToken) is { } row)
+            {
+                return row;
+            }
+
+            return new Refusal(
                 RefusalKind.NotFound, NoDirectory,
                 $"The tenant {found.Name} has no directory. Connect one with \"mailcluster directory set\".");
         });
