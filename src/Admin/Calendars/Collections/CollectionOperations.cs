@@ -28,14 +28,10 @@ internal sealed class CollectionOperations(
             var published = await publications.ListAsync(user.Id.Mailbox, cancellationToken);
             var all = await store.ListAsync(user.Id.Mailbox, cancellationToken);
             var chosen = InvitationCalendar.Of(all).Id;
-            return new Page<CollectionView>(
-                [
-                    .. all.Where(static each => each.Kind is CollectionKind.Calendar or CollectionKind.AddressBook)
-                        .OrderBy(static each => each.Kind)
-                        .Select(
-                            each => View(caller, user, each, published) with { TakesInvitations = each.Id == chosen }),
-                ],
-                null);
+            var views = all.Where(static each => each.Kind is CollectionKind.Calendar or CollectionKind.AddressBook)
+                .OrderBy(static each => each.Kind)
+                .Select(each => View(caller, user, each, published) with { TakesInvitations = each.Id == chosen });
+            return new Page<CollectionView>([.. views], null);
         });
 
     public async Task<Outcome<CollectionView>> AddAsync(
@@ -59,9 +55,9 @@ internal sealed class CollectionOperations(
         }
 
         var properties = Collection.Named(wanted.DisplayName.Trim());
-        var create = new CollectionWrite.Create(
-            type, wanted.Name ?? CollectionNames.Unused(wanted.DisplayName, all.Select(static each => each.Name)),
-            wanted.Color is null ? properties : properties.Add(CollectionProperty.Color, wanted.Color));
+        var name = wanted.Name ?? CollectionNames.Unused(wanted.DisplayName, all.Select(static each => each.Name));
+        var withColor = wanted.Color is null ? properties : properties.Add(CollectionProperty.Color, wanted.Color);
+        var create = new CollectionWrite.Create(type, name, withColor);
         var result = await changes.ApplyAsync(user.Id.Mailbox, create);
         if (result.ToRefusal() is { } failure)
         {
@@ -78,16 +74,22 @@ internal sealed class CollectionOperations(
         Caller caller, string address, string kind, string name, CancellationToken cancellationToken)
     {
         var found = await FindAsync(caller, Permission.ChangeMailbox, address, kind, name, cancellationToken);
-        if (found.IsRefused || found.Value.Named.IsDefault)
+        if (found.IsRefused)
         {
-            return found.Refusal ?? new CollectionResult(CollectionOutcome.Protected).ToRefusal();
+            return found.Refusal;
         }
 
         var collection = found.Value.Named;
+        if (collection.IsDefault)
+        {
+            return new CollectionResult(CollectionOutcome.Protected).ToRefusal();
+        }
+
         using var audit = caller.Audit($"{collection.Kind.Word()}.remove", found.Value.User)
             .Set("name", collection.Name, null).Set("items", collection.Items, null);
         await auditLog.RecordAsync(audit, cancellationToken);
-        return (await changes.ApplyAsync(collection.Mailbox, new CollectionWrite.Drop(collection.Id))).ToRefusal();
+        var result = await changes.ApplyAsync(collection.Mailbox, new CollectionWrite.Drop(collection.Id));
+        return result.ToRefusal();
     }
 
     /// <summary>Chooses the calendar into which new invitations go. Earlier ones stay where they are.</summary>
@@ -96,17 +98,23 @@ internal sealed class CollectionOperations(
     {
         var found = await FindAsync(
             caller, Permission.ChangeMailbox, address, CollectionKinds.Calendars, name, cancellationToken);
-        if (found.IsRefused || !InvitationCalendar.Accepts(found.Value.Named))
+        if (found.IsRefused)
         {
-            return found.Refusal
-                ?? Refusal.Conflict("The calendar does not accept events", "Choose one that is not a task list.");
+            return found.Refusal;
         }
 
-        var (calendar, all) = (found.Value.Named, found.Value.All);
+        var calendar = found.Value.Named;
+        if (!InvitationCalendar.Accepts(calendar))
+        {
+            return Refusal.Conflict("The calendar does not accept events", "Choose one that is not a task list.");
+        }
+
+        var all = found.Value.All;
         using var audit = caller.Audit("calendar.invitations", found.Value.User)
             .Set("name", InvitationCalendar.Of(all).Name, calendar.Name);
         await auditLog.RecordAsync(audit, cancellationToken);
-        return (await changes.ApplyAsync(calendar.Mailbox, InvitationCalendar.Choose(all, calendar))).ToRefusal();
+        var result = await changes.ApplyAsync(calendar.Mailbox, InvitationCalendar.Choose(all, calendar));
+        return result.ToRefusal();
     }
 
     /// <summary>Returns the calendar's secret URL for this view, and creates it if there is none.</summary>
@@ -132,14 +140,19 @@ internal sealed class CollectionOperations(
                 "There is no web listener", "Published calendars are served on Web.Bindings. Configure one first.");
         }
 
-        var (calendar, isBusyOnly) = (found.Value.Named, view == PublicationView.Busy);
+        var calendar = found.Value.Named;
+        var isBusyOnly = view == PublicationView.Busy;
         using var audit = caller.Audit("calendar.publish", found.Value.User).Set("name", null, calendar.Name)
             .Set("view", null, view);
         await publications.AddAsync(calendar, isBusyOnly, cancellationToken);
-        return (await publications.ListAsync(calendar.Mailbox, cancellationToken))
-            .FirstOrDefault(each => each.Collection == calendar.Id && each.IsBusyOnly == isBusyOnly) is { } made
-            ? View(caller, found.Value.User, made)
-            : Refusal.Changed("The calendar was changed by another request");
+        var published = await publications.ListAsync(calendar.Mailbox, cancellationToken);
+        var made = published.FirstOrDefault(each => each.Collection == calendar.Id && each.IsBusyOnly == isBusyOnly);
+        if (made is null)
+        {
+            return Refusal.Changed("The calendar was changed by another request");
+        }
+
+        return View(caller, found.Value.User, made);
     }
 
     /// <summary>A secret URL is a credential, so the help desk may revoke it too.</summary>
@@ -155,9 +168,13 @@ internal sealed class CollectionOperations(
 
         using var audit = caller.Audit("calendar.unpublish", found.Value!.User)
             .Set("name", found.Value.Named.Name, null).Set("view", view, null);
-        return await publications.RemoveAsync(found.Value.Named, view == PublicationView.Busy, cancellationToken)
-            ? null
-            : new Refusal(RefusalKind.NotFound, "Not published", $"The calendar {name} has no URL for \"{view}\".");
+        var isBusyOnly = view == PublicationView.Busy;
+        if (await publications.RemoveAsync(found.Value.Named, isBusyOnly, cancellationToken))
+        {
+            return null;
+        }
+
+        return new Refusal(RefusalKind.NotFound, "Not published", $"The calendar {name} has no URL for \"{view}\".");
     }
 
     /// <summary>Checks the permission, and finds the user and, unless the name is null, the collection.</summary>
@@ -172,12 +189,24 @@ internal sealed class CollectionOperations(
                 return Refusal.Invalid("The kind", "Use calendars or contacts.");
             }
 
-            var all = (await store.ListAsync(user.Id.Mailbox, cancellationToken)).RemoveAll(each => each.Kind != type);
-            return name is null ? new CollectionTarget(user, type, all)
-                : CollectionNames.CheckUnique(all, type, name) is { } ambiguous ? ambiguous
-                : CollectionNames.Find(all, type, name) is { } named
-                    ? new CollectionTarget(user, type, all) { Named = named }
-                : Refusal.NotFound(type.Noun(), name);
+            var collections = await store.ListAsync(user.Id.Mailbox, cancellationToken);
+            var all = collections.RemoveAll(each => each.Kind != type);
+            if (name is null)
+            {
+                return new CollectionTarget(user, type, all);
+            }
+
+            if (CollectionNames.CheckUnique(all, type, name) is { } ambiguous)
+            {
+                return ambiguous;
+            }
+
+            if (CollectionNames.Find(all, type, name) is not { } named)
+            {
+                return Refusal.NotFound(type.Noun(), name);
+            }
+
+            return new CollectionTarget(user, type, all) { Named = named };
         });
 
     private static Refusal? CheckView(string view) =>
@@ -185,15 +214,25 @@ internal sealed class CollectionOperations(
 
     private CollectionView View(
         Caller caller, AccountRecord user, Collection each, IEnumerable<Publication> all) => new(
-        each.Kind.Segment(), each.Name, each.DisplayName, each.IsDefault, each.Items, each.Octets,
-        endpoints.DavUrl is not { } root ? null
-            : $"{root}{(each.Kind == CollectionKind.Calendar ? "calendars" : "addressbooks")}/"
-                + $"{PublicEndpoints.Segment(user.Address)}/{PublicEndpoints.Segment(each.Name)}/",
+        each.Kind.Segment(), each.Name, each.DisplayName, each.IsDefault, each.Items, each.Octets, UrlOf(user, each),
         [.. all.Where(one => one.Collection == each.Id).Select(one => View(caller, user, one))]);
 
-    private PublicationView View(Caller caller, AccountRecord user, Publication publication) => new(
-        publication.IsBusyOnly ? PublicationView.Busy : PublicationView.Full,
-        caller.May(Permission.ChangeMailbox) && caller.Manages(user)
-            ? $"{endpoints.WebOrigin}{CalendarFeeds.Root}/{publication.Secret}.ics"
-            : null);
+    private PublicationView View(Caller caller, AccountRecord user, Publication publication)
+    {
+        var view = publication.IsBusyOnly ? PublicationView.Busy : PublicationView.Full;
+        var maySeeSecret = caller.May(Permission.ChangeMailbox) && caller.Manages(user);
+        var url = maySeeSecret ? $"{endpoints.WebOrigin}{CalendarFeeds.Root}/{publication.Secret}.ics" : null;
+        return new PublicationView(view, url);
+    }
+
+    private string? UrlOf(AccountRecord user, Collection collection)
+    {
+        if (endpoints.DavUrl is not { } root)
+        {
+            return null;
+        }
+
+        var home = collection.Kind == CollectionKind.Calendar ? "calendars" : "addressbooks";
+        return $"{root}{home}/{PublicEndpoints.Segment(user.Address)}/{PublicEndpoints.Segment(collection.Name)}/";
+    }
 }
