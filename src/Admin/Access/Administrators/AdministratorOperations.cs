@@ -26,41 +26,83 @@ internal sealed class AdministratorOperations(
     /// tenant and host administrators pass, and a tenant cannot reach the staff of the host.
     /// </summary>
     public static async Task<Outcome<AdministratorRow>> FindToChangeAsync(
-        Caller caller, string name, AdministratorStore store, CancellationToken cancellationToken) =>
-        RequireLasting(caller) is { } denied ? denied
-        : await store.FindAsync(name, cancellationToken) is { } row && caller.Manages(row.Tenant) ? row
-        : Refusal.NotFound("administrator", name);
+        Caller caller, string name, AdministratorStore store, CancellationToken cancellationToken)
+    {
+        if (RequireLasting(caller) is { } denied)
+        {
+            return denied;
+        }
+
+        var row = await store.FindAsync(name, cancellationToken);
+        if (row is null || !caller.Manages(row.Tenant))
+        {
+            return Refusal.NotFound("administrator", name);
+        }
+
+        return row;
+    }
 
     public async Task<Outcome<Page<AdministratorView>>> ListAsync(
         Caller caller, string? tenant, PageRequest page, CancellationToken cancellationToken)
     {
-        var scope = caller.Require(Permission.ReadAccess) ?? page.Fault
-            ?? await lookup.FindScopeAsync(caller, tenant, cancellationToken);
-        return scope.IsRefused ? scope.Refusal : page.Of(
-            await store.ListAsync(scope.Value.Id, page.After ?? "", page.RowsToRead, cancellationToken), View,
-            static row => row.Name);
+        if ((caller.Require(Permission.ReadAccess) ?? page.Fault) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var scope = await lookup.FindScopeAsync(caller, tenant, cancellationToken);
+        if (scope.IsRefused)
+        {
+            return scope.Refusal;
+        }
+
+        var rows = await store.ListAsync(scope.Value.Id, page.After ?? "", page.RowsToRead, cancellationToken);
+        return page.Of(rows, View, static row => row.Name);
     }
 
     public async Task<Outcome<AdministratorView>> FindAsync(
-        Caller caller, string name, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadAccess) is { } denied ? denied
-        : await store.FindAsync(name, cancellationToken) is { } row && caller.Manages(row.Tenant) ? View(row)
-        : Refusal.NotFound("administrator", name);
+        Caller caller, string name, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadAccess) is { } denied)
+        {
+            return denied;
+        }
+
+        var row = await store.FindAsync(name, cancellationToken);
+        if (row is null || !caller.Manages(row.Tenant))
+        {
+            return Refusal.NotFound("administrator", name);
+        }
+
+        return View(row);
+    }
 
     public async Task<Outcome<AdministratorView>> AddAsync(
         Caller caller, NewAdministrator wanted, CancellationToken cancellationToken)
     {
-        var grant = RequireLasting(caller) ?? Grant.CheckName(wanted.Name)
-            ?? await rule.CheckAsync(caller, wanted.Name, wanted.Password, cancellationToken) ?? Check(wanted.Password)
-            ?? await Grant.ResolveAsync(caller, wanted.Role, wanted.Tenant, lookup, cancellationToken);
+        if (RequireLasting(caller) is { } denied)
+        {
+            return denied;
+        }
+
+        if (Grant.CheckName(wanted.Name) is { } invalid)
+        {
+            return invalid;
+        }
+
+        if (await CheckPasswordAsync(caller, wanted.Name, wanted.Password, cancellationToken) is { } weak)
+        {
+            return weak;
+        }
+
+        var grant = await Grant.ResolveAsync(caller, wanted.Role, wanted.Tenant, lookup, cancellationToken);
         if (grant.IsRefused)
         {
             return grant.Refusal;
         }
 
         // All tenants share the login names. A free choice would let one tenant probe or occupy the names of another.
-        if (!caller.IsHost && (!MailAddressText.TrySplit(wanted.Name, out _, out var domain, out _)
-            || await lookup.FindDomainAsync(caller, domain, cancellationToken) is null))
+        if (!caller.IsHost && !await IsInOwnDomainAsync(caller, wanted.Name, cancellationToken))
         {
             return Refusal.Invalid("The name", "Use an address in one of your domains. It does not need a mailbox.");
         }
@@ -71,32 +113,46 @@ internal sealed class AdministratorOperations(
             AdministratorStore.NewId(), wanted.Name, tenant.Id, (int)role,
             keys, time.GetUtcNow()) { TenantName = tenant.Name };
         using var audit = caller.Audit("admin.add", tenant.Id, row.Name).Set("role", null, role.Name());
-        return Refusal.From(
-            await store.AddAsync(row, cancellationToken), "administrator", row.Name,
+        var change = await store.AddAsync(row, cancellationToken);
+        var refusal = Refusal.From(
+            change, "administrator", row.Name,
             $"There are already {AdministratorStore.PerTenantMax} administrators. Remove one first.",
-            ErrorCodes.LimitReached) is { } refusal
-            ? refusal : await FindAsync(caller, row.Name, cancellationToken);
+            ErrorCodes.LimitReached);
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        return await FindAsync(caller, row.Name, cancellationToken);
     }
 
     /// <summary>Also ends the administrator's web sessions. The help desk may set only its own password.</summary>
     public async Task<Refusal?> SetPasswordAsync(
         Caller caller, string name, AdministratorPassword given, CancellationToken cancellationToken)
     {
-        var found = caller.Administrator is { } id && await store.FindAsync(name, cancellationToken) is { } self
-            && self.Id == id ? self : await FindToChangeAsync(caller, name, store, cancellationToken);
-        if ((found.Refusal ?? await rule.CheckAsync(caller, name, given.Password, cancellationToken)
-            ?? Check(given.Password) ?? WayInOperations.RequireToEnd(caller, given.EndOtherAccess)) is { } refusal)
+        var found = await FindSelfOrToChangeAsync(caller, name, cancellationToken);
+        if (found.Value is not { } row)
         {
-            return refusal;
+            return found.Refusal;
         }
 
-        await ways.BeforePasswordAsync(caller, new(null, found.Value), given.EndOtherAccess);
-        using var audit = caller.Audit("admin.password", found.Value!.Tenant, found.Value.Name);
+        if (await CheckPasswordAsync(caller, name, given.Password, cancellationToken) is { } weak)
+        {
+            return weak;
+        }
+
+        if (WayInOperations.RequireToEnd(caller, given.EndOtherAccess) is { } denied)
+        {
+            return denied;
+        }
+
+        await ways.BeforePasswordAsync(caller, new(null, row), given.EndOtherAccess);
+        using var audit = caller.Audit("admin.password", row.Tenant, row.Name);
         var keys = await hasher.HashForAdministratorAsync(caller, given.Password, cancellationToken);
-        var change = await store.SetKeysAsync(found.Value.Id, keys, cancellationToken);
+        var change = await store.SetKeysAsync(row.Id, keys, cancellationToken);
         if (change == DirectoryChange.Done)
         {
-            await ways.AfterPasswordAsync(caller, [new(null, found.Value)], given.EndOtherAccess, cancellationToken);
+            await ways.AfterPasswordAsync(caller, [new(null, row)], given.EndOtherAccess, cancellationToken);
         }
 
         return Refusal.From(change, "administrator", name);
@@ -118,8 +174,7 @@ internal sealed class AdministratorOperations(
         }
 
         var user = await lookup.FindUserAsync(caller, wanted.User, cancellationToken);
-        if (wanted.User != AdministratorUser.None && (user is not { IsShared: false } || user.Tenant != row.Tenant
-            || Folded.LocalPart(user.LocalPart) == ImportPlan.Postmaster))
+        if (wanted.User != AdministratorUser.None && !CanBeLinked(user, row))
         {
             return Refusal.Invalid("The user", "Name a person's own mailbox in the administrator's tenant, or none.");
         }
@@ -149,14 +204,58 @@ internal sealed class AdministratorOperations(
     internal static Refusal? RequireLasting(Caller caller) => caller.Require(Permission.ChangeTenant)
         ?? caller.RequireLasting("manage administrators");
 
-    internal static Refusal? Check(string password) =>
-        password.Length >= PasswordLengthMin && PasswordText.TryPrepare(password, out _) ? null : Refusal.Invalid(
+    internal static Refusal? Check(string password)
+    {
+        if (password.Length >= PasswordLengthMin && PasswordText.TryPrepare(password, out _))
+        {
+            return null;
+        }
+
+        return Refusal.Invalid(
             "The password",
             $"Use {PasswordLengthMin} to {PasswordText.LengthMax} characters and no control characters.");
+    }
+
+    private static bool CanBeLinked(AccountRecord? user, AdministratorRow administrator) =>
+        user is { IsShared: false }
+        && user.Tenant == administrator.Tenant
+        && Folded.LocalPart(user.LocalPart) != ImportPlan.Postmaster;
 
     private static AdministratorView View(AdministratorRow row) =>
         new(row.Name, ((Role)row.Role).Name(), row.TenantName, row.HasSecondFactor, row.Created)
         {
             Id = IdentityRules.Text(row.PermanentId), User = row.User, Locked = row.IsLocked,
         };
+
+    private async Task<Outcome<AdministratorRow>> FindSelfOrToChangeAsync(
+        Caller caller, string name, CancellationToken cancellationToken)
+    {
+        if (caller.Administrator is { } ownId)
+        {
+            var row = await store.FindAsync(name, cancellationToken);
+            if (row is not null && row.Id == ownId)
+            {
+                return row;
+            }
+        }
+
+        return await FindToChangeAsync(caller, name, store, cancellationToken);
+    }
+
+    private async Task<Refusal?> CheckPasswordAsync(
+        Caller caller, string name, string password, CancellationToken cancellationToken)
+    {
+        var refusal = await rule.CheckAsync(caller, name, password, cancellationToken);
+        return refusal ?? Check(password);
+    }
+
+    private async Task<bool> IsInOwnDomainAsync(Caller caller, string name, CancellationToken cancellationToken)
+    {
+        if (!MailAddressText.TrySplit(name, out _, out var domain, out _))
+        {
+            return false;
+        }
+
+        return await lookup.FindDomainAsync(caller, domain, cancellationToken) is not null;
+    }
 }

@@ -51,10 +51,7 @@ internal sealed class AppPasswordOperations(
         }
 
         var password = GeneratedPassword.Make();
-        var keys = account.Keys is { } own
-            ? await hasher.RunAsync(
-                caller, _ => ScramSha256.Derive(password, own.Salt.AsSpan(), own.Iterations), cancellationToken)
-            : await hasher.HashAsync(caller, account, password, cancellationToken);
+        var keys = await HashAsync(caller, account, password, cancellationToken);
         using var audit = caller.Audit("app-password.add", account).Set("name", null, name);
         var change = await passwords.AddAppPasswordAsync(
             account, new AppPassword(0, name, keys, time.GetUtcNow(), null), cancellationToken);
@@ -75,7 +72,19 @@ internal sealed class AppPasswordOperations(
         lookup.User(caller, Permission.ResetPassword, address, cancellationToken).RunAsync(async account =>
         {
             using var audit = caller.Audit("app-password.revoke", account).Set("name", name, null);
-            return await passwords.RemoveAppPasswordAsync(account, name, cancellationToken) == DirectoryChange.Done
-                ? null : Refusal.NotFound("app password", name);
+            var change = await passwords.RemoveAppPasswordAsync(account, name, cancellationToken);
+            return change == DirectoryChange.Done ? null : Refusal.NotFound("app password", name);
         });
+
+    private Task<ScramKeys> HashAsync(
+        Caller caller, AccountRecord account, string password, CancellationToken cancellationToken)
+    {
+        if (account.Keys is { } own)
+        {
+            return hasher.RunAsync(
+                caller, _ => ScramSha256.Derive(password, own.Salt.AsSpan(), own.Iterations), cancellationToken);
+        }
+
+        return hasher.HashAsync(caller, account, password, cancellationToken);
+    }
 }

@@ -13,18 +13,27 @@ internal sealed class AuditOperations(CallerDirectory lookup, AuditLog log)
     public async Task<Outcome<Page<AuditView>>> ListAsync(
         Caller caller, AuditRequest request, PageRequest page, CancellationToken cancellationToken)
     {
-        var scope = caller.Require(Permission.ReadMailbox) ?? page.Fault
-            ?? await lookup.FindScopeAsync(caller, request.Tenant, cancellationToken);
-        if (scope.IsRefused || !page.TryAfterNumber(out var before))
+        if ((caller.Require(Permission.ReadMailbox) ?? page.Fault) is { } refusal)
         {
-            return scope.Refusal ?? PageRequest.InvalidAfter;
+            return refusal;
         }
 
-        var (rows, next) = await log.ListAsync(
-            new AuditFilter(
-                scope.Value.Id, caller.Account, Given(request.Actor), Given(request.Action), Given(request.Target),
-                request.Since, request.Until),
-            before == 0 ? long.MaxValue : before, page.Rows, cancellationToken);
+        var scope = await lookup.FindScopeAsync(caller, request.Tenant, cancellationToken);
+        if (scope.IsRefused)
+        {
+            return scope.Refusal;
+        }
+
+        if (!page.TryAfterNumber(out var after))
+        {
+            return PageRequest.InvalidAfter;
+        }
+
+        var filter = new AuditFilter(
+            scope.Value.Id, caller.Account, Given(request.Actor), Given(request.Action), Given(request.Target),
+            request.Since, request.Until);
+        var before = after == 0 ? long.MaxValue : after;
+        var (rows, next) = await log.ListAsync(filter, before, page.Rows, cancellationToken);
         return new Page<AuditView>([.. rows.Select(View)], next?.ToString(CultureInfo.InvariantCulture));
     }
 

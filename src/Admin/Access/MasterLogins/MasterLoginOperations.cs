@@ -30,11 +30,16 @@ internal sealed class MasterLoginOperations(CallerDirectory lookup, MasterLoginS
                     "A shared mailbox cannot log in", $"{user.Address} is a shared mailbox. Choose a user.");
             }
 
-            var left = isMaster ? [] : await setUp.ListAsync(user, cancellationToken);
+            SetUpItem[] left = [];
+            if (!isMaster)
+            {
+                left = await setUp.ListAsync(user, cancellationToken);
+            }
+
             using var audit = caller.Audit(isMaster ? "master-login.grant" : "master-login.revoke", user);
+            var change = await store.SetAsync(user, isMaster, cancellationToken);
             return caller.WarnIfDone(
-                Refusal.From(await store.SetAsync(user, isMaster, cancellationToken), "user", address),
-                $"{user.Address} has set this up, and it stays",
+                Refusal.From(change, "user", address), $"{user.Address} has set this up, and it stays",
                 [.. left.OrderBy(static item => item.Targets.Length == 0)]);
         });
 }

@@ -13,8 +13,15 @@ namespace MailCluster.Admin.Access.PasswordRules;
 /// </summary>
 internal sealed class PasswordRuleOperations(PasswordRuleStore store, SealingOperations sealing)
 {
-    public async Task<Outcome<PasswordRule>> FindAsync(Caller caller, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadMailbox) is { } denied ? denied : await store.ReadAsync(cancellationToken);
+    public async Task<Outcome<PasswordRule>> FindAsync(Caller caller, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadMailbox) is { } denied)
+        {
+            return denied;
+        }
+
+        return await store.ReadAsync(cancellationToken);
+    }
 
     /// <param name="minLength">Null removes the host's rule.</param>
     public async Task<Refusal?> SetAsync(Caller caller, int? minLength, CancellationToken cancellationToken)
@@ -74,8 +81,12 @@ internal sealed class PasswordRuleOperations(PasswordRuleStore store, SealingOpe
     /// <summary>Adds a fault for each weak password of an import, or warns the caller of them.</summary>
     public async Task CheckAsync(
         Caller caller, IEnumerable<ImportedUserRow> users, ICollection<ImportNote> faults,
-        CancellationToken cancellationToken) =>
-        caller.Warn(ImportedPasswords.Check(await RuleForAsync(caller, cancellationToken), users, faults));
+        CancellationToken cancellationToken)
+    {
+        var rule = await RuleForAsync(caller, cancellationToken);
+        var warning = ImportedPasswords.Check(rule, users, faults);
+        caller.Warn(warning);
+    }
 
     private async Task<PasswordRule> RuleForAsync(Caller caller, CancellationToken cancellationToken)
     {

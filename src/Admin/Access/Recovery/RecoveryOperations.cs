@@ -20,8 +20,13 @@ internal sealed class RecoveryOperations(
         {
             var state = await store.FindAsync(person, cancel);
             var obstacle = rules.RequireRecovery(person, state);
-            var problem = obstacle ?? (state.Confirmed is null ? null
-                : (await rules.ResolveAsync(person, state.Confirmed, cancel)).Refusal);
+            var problem = obstacle;
+            if (obstacle is null && state.Confirmed is not null)
+            {
+                var resolved = await rules.ResolveAsync(person, state.Confirmed, cancel);
+                problem = resolved.Refusal;
+            }
+
             return new RecoveryView(state.Confirmed?.Address, state.Pending, obstacle is null, problem?.Detail);
         });
 
@@ -29,46 +34,54 @@ internal sealed class RecoveryOperations(
     public Task<Refusal?> ProposeAsync(
         Caller caller, LoginName who, string address, Requester? requester, CancellationToken cancel) =>
         rules.Person(caller, who, Permission.ChangeMailbox, Permission.ChangeTenant, cancel)
-        .Validate(() => caller.RequireLasting("set a recovery address")).RunAsync(async person =>
-        {
-            var state = await store.FindAsync(person, cancel);
-            var found = rules.RequireRecovery(person, state) ?? await rules.ResolveAsync(person, address, cancel);
-            if (found.Value is not { } target || (target.Address == state.Confirmed && state.Pending is null))
-            {
-                return found.Refusal;
-            }
-
-            var (link, hash) = invitations.NewLink("recovery/confirm");
-            if (await mail.SendAsync(
-                new(AccountMailKind.Confirmation, person, state, target) { Link = link, Requester = requester }, cancel)
-                is { } limited)
-            {
-                return limited;
-            }
-
-            using var audit = caller.Audit("recovery.propose", person).Set("pending", state.Pending, address);
-            await links.AddAsync(
-                new(hash, AccountLinkKind.Confirmation, person, target.Address), time.GetUtcNow() + s_lifetime,
-                CancellationToken.None);
-            return null;
-        });
+        .Validate(() => caller.RequireLasting("set a recovery address"))
+        .RunAsync(person => ProposeForAsync(caller, person, address, requester, cancel));
 
     /// <summary>Only the account's own login may confirm, because a mistyped address is somebody else's.</summary>
-    public async Task<Outcome<AccountLink>> FindProposalAsync(Caller caller, string code, CancellationToken cancel) =>
-        await links.FindAsync(Invitations.HashOf(code), AccountLinkKind.Confirmation, cancel) is not { } link
-        || rules.RequireRecovery(link.Person, await store.FindAsync(link.Person, cancel)) is not null
-        || (await rules.ResolveAsync(link.Person, link.SentTo, cancel)).IsRefused ? LinkRules.Expired
-        : link.Person.LoginId == caller.LoginId ? link
-        : Refusal.Forbidden("This link is for another account. Log out, and open it again.");
+    public async Task<Outcome<AccountLink>> FindProposalAsync(Caller caller, string code, CancellationToken cancel)
+    {
+        var link = await links.FindAsync(Invitations.HashOf(code), AccountLinkKind.Confirmation, cancel);
+        if (link is null)
+        {
+            return LinkRules.Expired;
+        }
+
+        var state = await store.FindAsync(link.Person, cancel);
+        if (rules.RequireRecovery(link.Person, state) is not null)
+        {
+            return LinkRules.Expired;
+        }
+
+        var target = await rules.ResolveAsync(link.Person, link.SentTo, cancel);
+        if (target.IsRefused)
+        {
+            return LinkRules.Expired;
+        }
+
+        if (link.Person.LoginId != caller.LoginId)
+        {
+            return Refusal.Forbidden("This link is for another account. Log out, and open it again.");
+        }
+
+        return link;
+    }
 
     public async Task<Refusal?> ConfirmAsync(Caller caller, string code, CancellationToken cancel)
     {
         var found = await FindProposalAsync(caller, code, cancel);
-        if (found.Value is not { Person: var person, SentTo: { } address } link)
+        if (found.IsRefused)
         {
             return found.Refusal;
         }
 
+        var link = found.Value;
+        if (link.SentTo is not { } address)
+        {
+            // This cannot happen, because FindProposalAsync refuses a link without an address.
+            return null;
+        }
+
+        var person = link.Person;
         var state = await store.FindAsync(person, cancel);
         if (state.Confirmed != address)
         {
@@ -77,16 +90,16 @@ internal sealed class RecoveryOperations(
 
         using var audit = caller.Audit("recovery.confirm", person)
             .Set("address", state.Confirmed?.Address, address.Address);
-        return await links.UseAsync(
-            link, default, session => RecoveryStore.SetAsync(session, person.LoginId, address), CancellationToken.None)
-            ? null : LinkRules.Expired;
+        var wasUsed = await links.UseAsync(
+            link, default, session => RecoveryStore.SetAsync(session, person.LoginId, address), CancellationToken.None);
+        return wasUsed ? null : LinkRules.Expired;
     }
 
     /// <summary>Also withdraws an address that is not confirmed yet. It succeeds if there is neither.</summary>
     public Task<Refusal?> RemoveAsync(Caller caller, LoginName who, CancellationToken cancel) =>
         rules.Person(caller, who, Permission.ResetPassword, Permission.ChangeTenant, cancel).RunAsync(async person =>
         {
-            if (person.User is { } user && caller.RequireForCredentials(user) is { } denied)
+            if (person.User is not null && caller.RequireForCredentials(person.User) is { } denied)
             {
                 return denied;
             }
@@ -108,15 +121,62 @@ internal sealed class RecoveryOperations(
         {
             var before = await store.IsAllowedAsync(tenant.Id, cancel);
             using var audit = caller.Audit("tenant.recovery", tenant.Id, tenant.Name).Set("allowed", before, isAllowed);
-            return await store.AllowAsync(tenant.Id, isAllowed, caller.IsHost, cancel) == DirectoryChange.Done
-                || !isAllowed ? null : Refusal.Forbidden("The host has forbidden recovery addresses for this tenant.");
+            var change = await store.AllowAsync(tenant.Id, isAllowed, caller.IsHost, cancel);
+            if (isAllowed && change != DirectoryChange.Done)
+            {
+                return Refusal.Forbidden("The host has forbidden recovery addresses for this tenant.");
+            }
+
+            return null;
         });
+
+    private async Task<Refusal?> ProposeForAsync(
+        Caller caller, Invitee person, string address, Requester? requester, CancellationToken cancel)
+    {
+        var state = await store.FindAsync(person, cancel);
+        if (rules.RequireRecovery(person, state) is { } obstacle)
+        {
+            return obstacle;
+        }
+
+        var found = await rules.ResolveAsync(person, address, cancel);
+        if (found.IsRefused)
+        {
+            return found.Refusal;
+        }
+
+        var target = found.Value;
+        var isUnchanged = target.Address == state.Confirmed && state.Pending is null;
+        if (isUnchanged)
+        {
+            return null;
+        }
+
+        var (link, hash) = invitations.NewLink("recovery/confirm");
+        var limited = await mail.SendAsync(
+            new(AccountMailKind.Confirmation, person, state, target) { Link = link, Requester = requester }, cancel);
+        if (limited is not null)
+        {
+            return limited;
+        }
+
+        using var audit = caller.Audit("recovery.propose", person).Set("pending", state.Pending, address);
+        await links.AddAsync(
+            new(hash, AccountLinkKind.Confirmation, person, target.Address), time.GetUtcNow() + s_lifetime,
+            CancellationToken.None);
+        return null;
+    }
 
     /// <summary>It runs before the change, so that a crash cannot leave a change unannounced.</summary>
     private async Task TellOldAddressAsync(Invitee person, RecoveryState state, CancellationToken cancel)
     {
-        if (rules.RequireService() is null
-            && (await rules.ResolveAsync(person, state.Confirmed, cancel)).Value is { } old)
+        if (rules.RequireService() is not null)
+        {
+            return;
+        }
+
+        var found = await rules.ResolveAsync(person, state.Confirmed, cancel);
+        if (found.Value is { } old)
         {
             _ = await mail.SendAsync(new(AccountMailKind.Change, person, state, old), cancel);
         }

@@ -33,9 +33,13 @@ internal sealed class SealingOperations(PasswordSealing sealing, SecretProtector
             return denied;
         }
 
-        if (!seals && (await sealing.ReadAsync(cancellationToken)).State == SealState.Unsealed)
+        if (!seals)
         {
-            return null;
+            var progress = await sealing.ReadAsync(cancellationToken);
+            if (progress.State == SealState.Unsealed)
+            {
+                return null;
+            }
         }
 
         using var audit = caller.Audit(seals ? "passwords.seal" : "passwords.unseal", null, "host");
@@ -44,9 +48,15 @@ internal sealed class SealingOperations(PasswordSealing sealing, SecretProtector
             return Refusal.Conflict($"The passwords cannot be {(seals ? "sealed" : "unsealed")} yet", obstacle);
         }
 
-        caller.Warn(seals ? PasswordSealing.KeyLoss : null);
-        caller.Warn(seals && sealing.IsCluster
-            ? "PostgreSQL's files and WAL archive keep old rows for a while. See docs/hardening.md." : null);
+        if (seals)
+        {
+            caller.Warn(PasswordSealing.KeyLoss);
+            if (sealing.IsCluster)
+            {
+                caller.Warn("PostgreSQL's files and WAL archive keep old rows for a while. See docs/hardening.md.");
+            }
+        }
+
         return null;
     }
 
@@ -56,8 +66,13 @@ internal sealed class SealingOperations(PasswordSealing sealing, SecretProtector
     {
         var strong = hashes.OfType<string>().Select(static hash => ForeignPassword.Parse(hash, out _))
             .OfType<ForeignPassword.Hash>().FirstOrDefault(static hash => hash.Value.IsSlow);
-        if (strong is not null
-            && (await sealing.ReadAsync(cancellationToken)).State is SealState.Unsealed or SealState.Unsealing)
+        if (strong is null)
+        {
+            return;
+        }
+
+        var progress = await sealing.ReadAsync(cancellationToken);
+        if (progress.State is SealState.Unsealed or SealState.Unsealing)
         {
             caller.Warn(
                 $"The first login replaces each {strong.Value.Scheme} hash by SCRAM credentials, which can be faster "

@@ -30,16 +30,29 @@ internal sealed class OwnFactorOperations(
     private static readonly Refusal s_wrongCode = Refusal.Invalid(
         "The code", "The code is wrong or has expired. Check that the clock of your device is right.");
 
-    public async Task<Outcome<SecondFactorsView>> FindAsync(Caller caller, CancellationToken cancellationToken) =>
-        caller.LoginId is not { } owner ? s_notPerson : SecondFactorsView.Of(
-            await store.ListAsync(owner, cancellationToken), await IsRequiredAsync(caller, cancellationToken));
+    public async Task<Outcome<SecondFactorsView>> FindAsync(Caller caller, CancellationToken cancellationToken)
+    {
+        if (caller.LoginId is not { } owner)
+        {
+            return s_notPerson;
+        }
+
+        var factors = await store.ListAsync(owner, cancellationToken);
+        var isRequired = await IsRequiredAsync(caller, cancellationToken);
+        return SecondFactorsView.Of(factors, isRequired);
+    }
 
     /// <summary>Stores the secret if the code shows that the app has it. That code cannot be used again.</summary>
     public async Task<Outcome<NewRecoveryCodes>> AddAuthenticatorAppAsync(
         Caller caller, string secret, string code, CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();
-        if (OneTimeCodes.ReadSecret(secret) is not { } key || OneTimeCodes.FindStep(key, code, now) is not { } step)
+        if (OneTimeCodes.ReadSecret(secret) is not { } key)
+        {
+            return s_wrongCode;
+        }
+
+        if (OneTimeCodes.FindStep(key, code, now) is not { } step)
         {
             return s_wrongCode;
         }
@@ -54,11 +67,16 @@ internal sealed class OwnFactorOperations(
 
     /// <param name="passkey">A credential whose attestation has been verified.</param>
     public async Task<Outcome<NewRecoveryCodes>> AddPasskeyAsync(
-        Caller caller, FactorRow passkey, CancellationToken cancellationToken) =>
-        passkey.Name.Length is 0 or > NameLengthMax || passkey.Name.Any(char.IsControl)
-            ? Refusal.Invalid("The name", $"Use 1 to {NameLengthMax} characters and no control characters.")
-            : await AddAsync(
-                caller, passkey, $"This passkey is already registered, or you have {PasskeysMax}.", cancellationToken);
+        Caller caller, FactorRow passkey, CancellationToken cancellationToken)
+    {
+        if (passkey.Name.Length is 0 or > NameLengthMax || passkey.Name.Any(char.IsControl))
+        {
+            return Refusal.Invalid("The name", $"Use 1 to {NameLengthMax} characters and no control characters.");
+        }
+
+        return await AddAsync(
+            caller, passkey, $"This passkey is already registered, or you have {PasskeysMax}.", cancellationToken);
+    }
 
     public async Task<Refusal?> RemoveAsync(Caller caller, string id, CancellationToken cancellationToken)
     {
@@ -69,17 +87,17 @@ internal sealed class OwnFactorOperations(
 
         var isRequired = await IsRequiredAsync(caller, cancellationToken);
         using var audit = Audit(caller, "second-factor.remove");
-        var change = await store.ChangeAsync(
-            owner,
-            rows =>
-            {
-                var removed = rows.FirstOrDefault(row => row.Id == id && IsFactor(row));
-                var left = rows.RemoveAll(row => ReferenceEquals(row, removed));
-                audit.Set("factor", removed?.Name, null);
-                return isRequired && removed is not null && !left.Any(IsFactor) ? null : left.AsEnumerable();
-            },
-            cancellationToken);
+        var change = await store.ChangeAsync(owner, WithoutFactor, cancellationToken);
         return Refusal.From(change, "user", caller.Name, "A second factor is required. Add another one first.");
+
+        IEnumerable<FactorRow>? WithoutFactor(ImmutableArray<FactorRow> rows)
+        {
+            var removed = rows.FirstOrDefault(row => row.Id == id && IsFactor(row));
+            var left = rows.RemoveAll(row => ReferenceEquals(row, removed));
+            audit.Set("factor", removed?.Name, null);
+            var removesLast = removed is not null && !left.Any(IsFactor);
+            return isRequired && removesLast ? null : left.AsEnumerable();
+        }
     }
 
     /// <summary>Replaces all recovery codes.</summary>
@@ -95,8 +113,12 @@ internal sealed class OwnFactorOperations(
         using var audit = Audit(caller, "second-factor.recovery-codes");
         var change = await store.ChangeAsync(
             owner, rows => rows.Any(IsFactor) ? rows.Where(IsFactor).Concat(added) : null, cancellationToken);
-        return Refusal.From(change, "user", caller.Name, "Set up a second factor first.") is { } refusal
-            ? refusal : codes;
+        if (Refusal.From(change, "user", caller.Name, "Set up a second factor first.") is { } refusal)
+        {
+            return refusal;
+        }
+
+        return codes;
     }
 
     /// <summary>
@@ -112,13 +134,29 @@ internal sealed class OwnFactorOperations(
         var factors = await store.ListAsync(owner, cancellationToken);
         if (OneTimeCodes.Normalize(code).Length != OneTimeCodes.TotpDigits)
         {
-            var salt = factors.LastOrDefault(static row => !IsFactor(row))?.Handle ?? owner;
-            using var audit = Audit(caller, "second-factor.recover");
-            return await store.TryUseRecoveryCodeAsync(
-                owner, OneTimeCodes.HashRecoveryCode(salt, code), cancellationToken)
-                ? null : Refusal.Invalid("The code", "This is neither a 6-digit code nor an unused recovery code.");
+            return await VerifyRecoveryCodeAsync(caller, owner, factors, code, cancellationToken);
         }
 
+        return await VerifyAppCodeAsync(owner, factors, code, cancellationToken);
+    }
+
+    private async Task<Refusal?> VerifyRecoveryCodeAsync(
+        Caller caller, long owner, ImmutableArray<FactorRow> factors, string code, CancellationToken cancellationToken)
+    {
+        var salt = factors.LastOrDefault(static row => !IsFactor(row))?.Handle ?? owner;
+        using var audit = Audit(caller, "second-factor.recover");
+        var hash = OneTimeCodes.HashRecoveryCode(salt, code);
+        if (!await store.TryUseRecoveryCodeAsync(owner, hash, cancellationToken))
+        {
+            return Refusal.Invalid("The code", "This is neither a 6-digit code nor an unused recovery code.");
+        }
+
+        return null;
+    }
+
+    private async Task<Refusal?> VerifyAppCodeAsync(
+        long owner, ImmutableArray<FactorRow> factors, string code, CancellationToken cancellationToken)
+    {
         if (factors.FirstOrDefault(static row => row.Kind == FactorKind.AuthenticatorApp) is not { } app)
         {
             return s_wrongCode;
@@ -132,12 +170,23 @@ internal sealed class OwnFactorOperations(
                 + "your password, because somebody else may know it.");
         }
 
-        return TryUnprotect(app.Secret) is not { } secret
-            ? Refusal.Invalid(
-                "The code", "The server has lost the key for your app. Use a recovery code, or ask for a reset.")
-            : OneTimeCodes.FindStep(secret, code, time.GetUtcNow()) is not { } step ? s_wrongCode
-            : await store.TryTakeStepAsync(owner, app.Id, step, cancellationToken) ? null
-            : Refusal.Invalid("The code", "This code was already used. Wait for the next one.");
+        if (TryUnprotect(app.Secret) is not { } secret)
+        {
+            return Refusal.Invalid(
+                "The code", "The server has lost the key for your app. Use a recovery code, or ask for a reset.");
+        }
+
+        if (OneTimeCodes.FindStep(secret, code, time.GetUtcNow()) is not { } step)
+        {
+            return s_wrongCode;
+        }
+
+        if (!await store.TryTakeStepAsync(owner, app.Id, step, cancellationToken))
+        {
+            return Refusal.Invalid("The code", "This code was already used. Wait for the next one.");
+        }
+
+        return null;
     }
 
     private static bool IsFactor(FactorRow row) => row.Kind != FactorKind.RecoveryCode;
@@ -162,8 +211,9 @@ internal sealed class OwnFactorOperations(
         string[] codes =
             [.. Enumerable.Range(0, OneTimeCodes.RecoveryCodeCount)
                 .Select(static _ => OneTimeCodes.MakeRecoveryCode())];
-        return (new(codes), [.. codes.Select(code => new FactorRow(
-            OneTimeCodes.HashRecoveryCode(owner, code), FactorKind.RecoveryCode, "", time.GetUtcNow()))]);
+        var rows = codes.Select(code => new FactorRow(
+            OneTimeCodes.HashRecoveryCode(owner, code), FactorKind.RecoveryCode, "", time.GetUtcNow()));
+        return (new(codes), [.. rows]);
     }
 
     /// <summary>The first factor comes with recovery codes.</summary>
@@ -178,23 +228,37 @@ internal sealed class OwnFactorOperations(
         var (codes, codeRows) = MakeRecoveryCodes(owner);
         var isFirst = false;
         using var audit = Audit(caller, "second-factor.add").Set("factor", null, added.Name);
-        var change = await store.ChangeAsync(
-            owner,
-            rows =>
+        var change = await store.ChangeAsync(owner, WithFactor, cancellationToken);
+        if (Refusal.From(change, "user", caller.Name, conflict) is { } refusal)
+        {
+            return refusal;
+        }
+
+        return isFirst ? codes : new NewRecoveryCodes([]);
+
+        IEnumerable<FactorRow>? WithFactor(ImmutableArray<FactorRow> rows)
+        {
+            isFirst = rows.IsEmpty;
+            var exists = rows.Any(row => row.Id == added.Id);
+            var isFull = rows.Count(row => row.Kind == added.Kind) >= PasskeysMax;
+            if (exists || isFull)
             {
-                isFirst = rows.IsEmpty;
-                return rows.Any(row => row.Id == added.Id) || rows.Count(row => row.Kind == added.Kind) >= PasskeysMax
-                    ? null : rows.Append(added).Concat(isFirst ? codeRows : []);
-            },
-            cancellationToken);
-        return Refusal.From(change, "user", caller.Name, conflict) is { } refusal ? refusal
-            : isFirst ? codes : new NewRecoveryCodes([]);
+                return null;
+            }
+
+            return rows.Append(added).Concat(isFirst ? codeRows : []);
+        }
     }
 
-    private async Task<bool> IsRequiredAsync(Caller caller, CancellationToken cancellationToken) =>
-        caller.Account is { } account
-            ? await engine.ReadAsync(session => session.FindAccountAsync(account), cancellationToken)
-                is { TenantRequiresSecondFactor: true }
-            : await administrators.FindAsync(caller.Administrator ?? 0, cancellationToken)
-                is { TenantRequiresSecondFactor: true };
+    private async Task<bool> IsRequiredAsync(Caller caller, CancellationToken cancellationToken)
+    {
+        if (caller.Account is { } account)
+        {
+            var user = await engine.ReadAsync(session => session.FindAccountAsync(account), cancellationToken);
+            return user is { TenantRequiresSecondFactor: true };
+        }
+
+        var administrator = await administrators.FindAsync(caller.Administrator ?? 0, cancellationToken);
+        return administrator is { TenantRequiresSecondFactor: true };
+    }
 }

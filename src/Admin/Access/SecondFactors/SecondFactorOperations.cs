@@ -21,7 +21,12 @@ internal sealed class SecondFactorOperations(
 
     public async Task<Refusal?> ResetUserAsync(Caller caller, string address, CancellationToken cancellationToken)
     {
-        if ((caller.Role == Role.User ? s_notOwn : caller.Require(Permission.ResetPassword)) is { } denied)
+        if (caller.Role == Role.User)
+        {
+            return s_notOwn;
+        }
+
+        if (caller.Require(Permission.ResetPassword) is { } denied)
         {
             return denied;
         }
@@ -43,9 +48,14 @@ internal sealed class SecondFactorOperations(
     public async Task<Refusal?> ResetAdministratorAsync(Caller caller, string name, CancellationToken cancellationToken)
     {
         var found = await AdministratorOperations.FindToChangeAsync(caller, name, administrators, cancellationToken);
-        if (found.Value is not { } row || row.Id == caller.Administrator)
+        if (found.Value is not { } row)
         {
-            return found.Refusal ?? s_notOwn;
+            return found.Refusal;
+        }
+
+        if (row.Id == caller.Administrator)
+        {
+            return s_notOwn;
         }
 
         using var audit = caller.Audit("second-factor.reset", row.Tenant, row.Name);
@@ -59,9 +69,13 @@ internal sealed class SecondFactorOperations(
         {
             using var audit = caller.Audit("second-factor.require", tenant.Id, tenant.Name)
                 .Set("required", tenant.RequiresSecondFactor, isRequired);
-            return await store.RequireAsync(tenant.Id, isRequired, caller.IsHost,
-                cancellationToken) == DirectoryChange.Done
-                || isRequired ? null : Refusal.Forbidden("The host requires a second factor for this tenant.");
+            var change = await store.RequireAsync(tenant.Id, isRequired, caller.IsHost, cancellationToken);
+            if (!isRequired && change != DirectoryChange.Done)
+            {
+                return Refusal.Forbidden("The host requires a second factor for this tenant.");
+            }
+
+            return null;
         });
 
     private Task<DirectoryChange> ResetAsync(long owner, AuditScope audit, CancellationToken cancellationToken) =>

@@ -54,15 +54,17 @@ internal sealed class SessionOperations(
         ? Refusal.Invalid("The session id", "Use an id from the list of sessions.")
         : null;
 
-    private static SessionView WithName(SessionView session, AccountRecord user) =>
-        session.AppPassword is not { } number
-        ? session
-        : session with
+    private static SessionView WithName(SessionView session, AccountRecord user)
+    {
+        if (session.AppPassword is not { } number)
         {
-            AppPassword = user.AppPasswords
-                .FirstOrDefault(each => each.Number.ToString(CultureInfo.InvariantCulture) == number)?.Name
-                ?? "(revoked)",
-        };
+            return session;
+        }
+
+        var used = user.AppPasswords
+            .FirstOrDefault(each => each.Number.ToString(CultureInfo.InvariantCulture) == number);
+        return session with { AppPassword = used?.Name ?? "(revoked)" };
+    }
 
     private async Task<SessionsView> AskAsync(
         AccountRecord user, SessionQuestion question, CancellationToken cancellationToken)
@@ -73,11 +75,9 @@ internal sealed class SessionOperations(
         var answers = asked.Answers
             .Select(static answer => JsonSerializer.Deserialize(answer.Text, SessionJson.Default.NodeSessions)!)
             .ToList();
-        return new(
-            [
-                .. answers.SelectMany(static answer => answer.Items).OrderBy(static session => session.Connected)
-                    .Select(session => WithName(session, user)),
-            ],
-            answers.Sum(static answer => answer.Total), asked.Silent);
+        var sessions = answers.SelectMany(static answer => answer.Items)
+            .OrderBy(static session => session.Connected)
+            .Select(session => WithName(session, user));
+        return new([.. sessions], answers.Sum(static answer => answer.Total), asked.Silent);
     }
 }

@@ -23,20 +23,41 @@ internal sealed class ProviderOperations(
     public async Task<Outcome<ProviderView>> FindAsync(
         Caller caller, string? tenant, CancellationToken cancellationToken)
     {
-        var found = caller.Require(Permission.ReadAccess) ?? await ReadAsync(caller, tenant, cancellationToken);
-        return found.IsRefused ? found.Refusal : await ViewAsync(found.Value);
+        if (caller.Require(Permission.ReadAccess) is { } denied)
+        {
+            return denied;
+        }
+
+        var found = await ReadAsync(caller, tenant, cancellationToken);
+        if (found.IsRefused)
+        {
+            return found.Refusal;
+        }
+
+        return await ViewAsync(found.Value);
     }
 
     /// <summary>Returns the redirect URI, which the provider wants to know before it issues a client id.</summary>
-    public async Task<string?> FindRedirectUriAsync(
-        Caller caller, string? tenant, CancellationToken cancellationToken) =>
-        (await lookup.FindScopeAsync(caller, tenant, cancellationToken)).Value is { } scope
-            ? await RedirectUriOfAsync(scope.Id) : null;
+    public async Task<string?> FindRedirectUriAsync(Caller caller, string? tenant, CancellationToken cancellationToken)
+    {
+        var scope = await lookup.FindScopeAsync(caller, tenant, cancellationToken);
+        if (scope.IsRefused)
+        {
+            return null;
+        }
+
+        return await RedirectUriOfAsync(scope.Value.Id);
+    }
 
     public async Task<Outcome<ProviderView>> SetAsync(
         Caller caller, string? tenant, ProviderRequest request, CancellationToken cancellationToken)
     {
-        var scope = RequireChange(caller) ?? await lookup.FindScopeAsync(caller, tenant, cancellationToken);
+        if (RequireChange(caller) is { } denied)
+        {
+            return denied;
+        }
+
+        var scope = await lookup.FindScopeAsync(caller, tenant, cancellationToken);
         if (scope.IsRefused)
         {
             return scope.Refusal;
@@ -55,21 +76,26 @@ internal sealed class ProviderOperations(
             return await ViewAsync(wanted);
         }
 
-        caller.Warn(before is not null && before.SubjectPrefix != wanted.SubjectPrefix
-            ? "Everybody was unlinked, and is found by address again at the next login." : null);
-        caller.Warn(wanted.Audience is null && (wanted.OtherAudiences.Text ?? wanted.OtherIssuers.Text) is not null
-            ? "No access token is accepted until the audience is set." : null);
-        caller.Warn(wanted is { AllowedClients.Text: null } && wanted.Audiences.Contains(wanted.Issuer)
-            ? "Every application's tokens have the issuer as their audience. Name the allowed clients." : null);
+        WarnOfEffects(caller, before, wanted);
         using var audit = Audit(caller, before, wanted);
         var change = await store.SetAsync(wanted, cancellationToken);
         await use.RefreshAsync();
-        return Refusal.From(change, "tenant", name ?? "") is { } gone ? gone : await ViewAsync(wanted);
+        if (Refusal.From(change, "tenant", name ?? "") is { } gone)
+        {
+            return gone;
+        }
+
+        return await ViewAsync(wanted);
     }
 
     public async Task<Refusal?> RemoveAsync(Caller caller, string? tenant, CancellationToken cancellationToken)
     {
-        var found = RequireChange(caller) ?? await ReadAsync(caller, tenant, cancellationToken);
+        if (RequireChange(caller) is { } denied)
+        {
+            return denied;
+        }
+
+        var found = await ReadAsync(caller, tenant, cancellationToken);
         if (found.Value is not { } provider)
         {
             return found.Refusal;
@@ -86,10 +112,23 @@ internal sealed class ProviderOperations(
     public async Task<Outcome<ProviderTest>> TestAsync(
         Caller caller, string? tenant, CancellationToken cancellationToken)
     {
-        var found = caller.Require(Permission.ChangeTenant) ?? await ReadAsync(caller, tenant, cancellationToken);
-        return found.IsRefused ? found.Refusal
-            : await clients.FindAsync(found.Value.Tenant, cancellationToken) is not { } client ? s_none
-            : await ProviderTester.RunAsync(client.WithoutCache(), await RedirectUriOfAsync(found.Value.Tenant));
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        var found = await ReadAsync(caller, tenant, cancellationToken);
+        if (found.IsRefused)
+        {
+            return found.Refusal;
+        }
+
+        if (await clients.FindAsync(found.Value.Tenant, cancellationToken) is not { } client)
+        {
+            return s_none;
+        }
+
+        return await ProviderTester.RunAsync(client.WithoutCache(), await RedirectUriOfAsync(found.Value.Tenant));
     }
 
     /// <summary>Lets the next login link the user, and the administrator of that name, to another person.</summary>
@@ -101,8 +140,7 @@ internal sealed class ProviderOperations(
         }
 
         var user = await lookup.FindUserAsync(caller, name, cancellationToken);
-        var row = PasswordText.HasControl(name) ? null : await administrators.FindAsync(name, cancellationToken);
-        var administrator = row is not null && caller.Manages(row.Tenant) ? row : null;
+        var administrator = await FindAdministratorAsync(caller, name, cancellationToken);
         if (user is not null)
         {
             using var audit = caller.Audit("sso.unlink", user).Set("subject", user.ProviderSubject, null);
@@ -121,14 +159,44 @@ internal sealed class ProviderOperations(
 
     /// <summary>Returns the provider of a user's tenant if Thunderbird can log in there, or null.</summary>
     public async Task<ProviderClient?> FindForMailAsync(
-        Caller caller, string address, CancellationToken cancellationToken) =>
-        use.IssuesTokens && await lookup.FindUserAsync(caller, address, cancellationToken) is { } user
-        && await clients.FindAsync(user.Tenant, cancellationToken) is { Provider.MailClientId: not null } client
-            ? client : null;
+        Caller caller, string address, CancellationToken cancellationToken)
+    {
+        if (!use.IssuesTokens)
+        {
+            return null;
+        }
+
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+        {
+            return null;
+        }
+
+        var client = await clients.FindAsync(user.Tenant, cancellationToken);
+        return client is { Provider.MailClientId: not null } ? client : null;
+    }
 
     /// <summary>A provider logs administrators in, for longer than any token of the caller lasts.</summary>
     private static Refusal? RequireChange(Caller caller) => caller.Require(Permission.ChangeTenant)
         ?? caller.RequireLasting("manage single sign-on");
+
+    private static void WarnOfEffects(Caller caller, LoginProvider? before, LoginProvider wanted)
+    {
+        if (before is not null && before.SubjectPrefix != wanted.SubjectPrefix)
+        {
+            caller.Warn("Everybody was unlinked, and is found by address again at the next login.");
+        }
+
+        var namesOthers = wanted.OtherAudiences.Text is not null || wanted.OtherIssuers.Text is not null;
+        if (wanted.Audience is null && namesOthers)
+        {
+            caller.Warn("No access token is accepted until the audience is set.");
+        }
+
+        if (wanted.AllowedClients.Text is null && wanted.Audiences.Contains(wanted.Issuer))
+        {
+            caller.Warn("Every application's tokens have the issuer as their audience. Name the allowed clients.");
+        }
+    }
 
     private static AuditScope Audit(Caller caller, LoginProvider? before, LoginProvider now) =>
         caller.Audit("sso.set", now.Tenant, now.TenantName ?? "host")
@@ -150,18 +218,48 @@ internal sealed class ProviderOperations(
         Caller caller, string? tenant, CancellationToken cancellationToken)
     {
         var scope = await lookup.FindScopeAsync(caller, tenant, cancellationToken);
-        return scope.IsRefused ? scope.Refusal
-            : await store.FindAsync(scope.Value.Id, cancellationToken) is { } provider ? provider : s_none;
+        if (scope.IsRefused)
+        {
+            return scope.Refusal;
+        }
+
+        var provider = await store.FindAsync(scope.Value.Id, cancellationToken);
+        return provider is null ? s_none : provider;
     }
 
-    private async Task<string?> RedirectUriOfAsync(TenantId? tenant) => endpoints.WebOrigin is not { } origin ? null
-        : ProviderLogins.RedirectUriOf(origin, await subjects.FindCallbackIdAsync(tenant, CancellationToken.None));
+    private async Task<AdministratorRow?> FindAdministratorAsync(
+        Caller caller, string name, CancellationToken cancellationToken)
+    {
+        if (PasswordText.HasControl(name))
+        {
+            return null;
+        }
 
-    private async Task<ProviderView> ViewAsync(LoginProvider provider) => new(
-        provider.TenantName, provider.Issuer, provider.ClientId, provider.ClientSecret is not null, provider.Audience,
-        provider.MailClientId, provider.MailScope, provider.AddressClaim, provider.SubjectClaim, provider.IsRequired,
-        await RedirectUriOfAsync(provider.Tenant),
-        provider.Tenant is null || endpoints.WebOrigin is null ? null : endpoints.WebOrigin + ScimServer.Prefix,
-        provider.OtherIssuers.ToArray(), provider.OtherAudiences.ToArray(), provider.AllowedClients.ToArray(),
-        provider.AccessSubjectClaim, provider.AlwaysIntrospects, provider.TrustsUnverified);
+        var row = await administrators.FindAsync(name, cancellationToken);
+        return row is not null && caller.Manages(row.Tenant) ? row : null;
+    }
+
+    private async Task<string?> RedirectUriOfAsync(TenantId? tenant)
+    {
+        if (endpoints.WebOrigin is not { } origin)
+        {
+            return null;
+        }
+
+        var callbackId = await subjects.FindCallbackIdAsync(tenant, CancellationToken.None);
+        return ProviderLogins.RedirectUriOf(origin, callbackId);
+    }
+
+    private async Task<ProviderView> ViewAsync(LoginProvider provider)
+    {
+        var redirectUri = await RedirectUriOfAsync(provider.Tenant);
+        var hasScim = provider.Tenant is not null && endpoints.WebOrigin is not null;
+        var scimUrl = hasScim ? endpoints.WebOrigin + ScimServer.Prefix : null;
+        return new(
+            provider.TenantName, provider.Issuer, provider.ClientId, provider.ClientSecret is not null,
+            provider.Audience, provider.MailClientId, provider.MailScope, provider.AddressClaim, provider.SubjectClaim,
+            provider.IsRequired, redirectUri, scimUrl, provider.OtherIssuers.ToArray(),
+            provider.OtherAudiences.ToArray(), provider.AllowedClients.ToArray(), provider.AccessSubjectClaim,
+            provider.AlwaysIntrospects, provider.TrustsUnverified);
+    }
 }

@@ -15,27 +15,51 @@ internal sealed class TokenOperations(
     public async Task<Outcome<Page<TokenView>>> ListAsync(
         Caller caller, string? tenant, PageRequest page, CancellationToken cancellationToken)
     {
-        var scope = caller.Require(Permission.ReadAccess) ?? page.Fault
-            ?? await lookup.FindScopeAsync(caller, tenant, cancellationToken);
-        return scope.IsRefused ? scope.Refusal
-            : !page.TryAfterTenantAndName(out var after) ? PageRequest.InvalidAfter
-            : page.Of(
-                await store.ListAsync(scope.Value.Id, after, page.RowsToRead, cancellationToken), View,
-                static row => $"{row.Tenant?.Value ?? 0}/{row.Name}");
+        if ((caller.Require(Permission.ReadAccess) ?? page.Fault) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var scope = await lookup.FindScopeAsync(caller, tenant, cancellationToken);
+        if (scope.IsRefused)
+        {
+            return scope.Refusal;
+        }
+
+        if (!page.TryAfterTenantAndName(out var after))
+        {
+            return PageRequest.InvalidAfter;
+        }
+
+        var rows = await store.ListAsync(scope.Value.Id, after, page.RowsToRead, cancellationToken);
+        return page.Of(rows, View, static row => $"{row.Tenant?.Value ?? 0}/{row.Name}");
     }
 
     public async Task<Outcome<TokenView>> FindAsync(
         Caller caller, string name, string? tenant, CancellationToken cancellationToken)
     {
-        var found =
-            caller.Require(Permission.ReadAccess) ?? await FindRowAsync(caller, name, tenant, cancellationToken);
+        if (caller.Require(Permission.ReadAccess) is { } denied)
+        {
+            return denied;
+        }
+
+        var found = await FindRowAsync(caller, name, tenant, cancellationToken);
         return found.IsRefused ? found.Refusal : View(found.Value);
     }
 
     public async Task<Outcome<TokenView>> AddAsync(Caller caller, NewToken wanted, CancellationToken cancellationToken)
     {
-        var grant = caller.Require(Permission.ChangeTenant) ?? Check(caller, wanted)
-            ?? await Grant.ResolveAsync(caller, wanted.Role, wanted.Tenant, lookup, cancellationToken);
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (Check(caller, wanted) is { } invalid)
+        {
+            return invalid;
+        }
+
+        var grant = await Grant.ResolveAsync(caller, wanted.Role, wanted.Tenant, lookup, cancellationToken);
         if (grant.IsRefused)
         {
             return grant.Refusal;
@@ -48,24 +72,37 @@ internal sealed class TokenOperations(
             return unfit;
         }
 
-        var row = new TokenRow(
-            wanted.Name, tenant.Id, (int)role, !IsScope(wanted, "read"), time.GetUtcNow(), caller.Name,
-            wanted.Expires ?? caller.Expires) { TenantName = tenant.Name, IsForScim = isForScim, Maker = caller.Maker };
-        var (token, view) = (BearerTokens.Make(isForScim), View(row));
+        var canWrite = !IsScope(wanted, "read");
+        var expires = wanted.Expires ?? caller.Expires;
+        var row = new TokenRow(wanted.Name, tenant.Id, (int)role, canWrite, time.GetUtcNow(), caller.Name, expires)
+        {
+            TenantName = tenant.Name, IsForScim = isForScim, Maker = caller.Maker,
+        };
+        var token = BearerTokens.Make(isForScim);
+        var view = View(row);
         using var audit = caller.Audit("token.add", tenant.Id, row.Name).Set("role", null, view.Role)
             .Set("scope", null, view.Scope).Set("expires", null, view.Expires);
-        return Refusal.From(
-            await store.AddAsync(row, BearerTokens.Digest(token), cancellationToken), "token", row.Name,
-            $"There are already {TokenStore.PerTenantMax} tokens. Revoke one first.",
-            ErrorCodes.LimitReached) is { } refusal
-            ? refusal : view with { Token = token };
+        var change = await store.AddAsync(row, BearerTokens.Digest(token), cancellationToken);
+        var refusal = Refusal.From(
+            change, "token", row.Name, $"There are already {TokenStore.PerTenantMax} tokens. Revoke one first.",
+            ErrorCodes.LimitReached);
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        return view with { Token = token };
     }
 
     public async Task<Refusal?> RevokeAsync(
         Caller caller, string name, string? tenant, CancellationToken cancellationToken)
     {
-        var found = caller.Require(Permission.ChangeTenant)
-            ?? await FindRowAsync(caller, name, tenant, cancellationToken);
+        if (caller.Require(Permission.ChangeTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        var found = await FindRowAsync(caller, name, tenant, cancellationToken);
         if (found.Value is not { } row)
         {
             return found.Refusal;
@@ -80,15 +117,36 @@ internal sealed class TokenOperations(
         scope.Equals(token.Scope?.Trim() ?? "write", StringComparison.OrdinalIgnoreCase);
 
     private static TokenView View(TokenRow row) => new(
-        row.Name, ((Role)row.Role).Name(), row.TenantName, row.IsForScim ? "scim" : row.CanWrite ? "write" : "read",
-        row.Created, row.CreatedBy, row.Expires, row.LastUsed) { Stopped = row.IsStopped };
+        row.Name, ((Role)row.Role).Name(), row.TenantName, ScopeOf(row), row.Created, row.CreatedBy, row.Expires,
+        row.LastUsed) { Stopped = row.IsStopped };
 
-    private Refusal? Check(Caller caller, NewToken wanted) =>
-        !IsScope(wanted, "read") && !IsScope(wanted, "write") && !IsScope(wanted, "scim")
-            ? Refusal.Invalid("The scope", "Use read, write or scim.")
-        : wanted.Expires <= time.GetUtcNow() ? Refusal.Invalid("The expiry", "Use a time in the future.")
-        : caller.RequireLasting("create one that expires later", wanted.Expires ?? caller.Expires)
-            ?? Grant.CheckName(wanted.Name);
+    private static string ScopeOf(TokenRow row) => row switch
+    {
+        { IsForScim: true } => "scim",
+        { CanWrite: true } => "write",
+        _ => "read",
+    };
+
+    private Refusal? Check(Caller caller, NewToken wanted)
+    {
+        var isKnownScope = IsScope(wanted, "read") || IsScope(wanted, "write") || IsScope(wanted, "scim");
+        if (!isKnownScope)
+        {
+            return Refusal.Invalid("The scope", "Use read, write or scim.");
+        }
+
+        if (wanted.Expires <= time.GetUtcNow())
+        {
+            return Refusal.Invalid("The expiry", "Use a time in the future.");
+        }
+
+        if (caller.RequireLasting("create one that expires later", wanted.Expires ?? caller.Expires) is { } denied)
+        {
+            return denied;
+        }
+
+        return Grant.CheckName(wanted.Name);
+    }
 
     private static Refusal? CheckScim(Role role) =>
         role != Role.TenantAdministrator
@@ -100,12 +158,18 @@ internal sealed class TokenOperations(
         Caller caller, string name, string? tenant, CancellationToken cancellationToken)
     {
         var scope = await lookup.FindScopeAsync(caller, tenant, cancellationToken);
-        return scope.IsRefused ? scope.Refusal : await store.FindAsync(scope.Value.Id, name, cancellationToken) switch
+        if (scope.IsRefused)
+        {
+            return scope.Refusal;
+        }
+
+        var rows = await store.FindAsync(scope.Value.Id, name, cancellationToken);
+        return rows switch
         {
             [] => Refusal.NotFound("token", name),
             [{ Tenant: not null }, _] => Refusal.Conflict(
                 "Several tenants have such a token", "Name the tenant (--tenant on the command line)."),
-            var rows => rows[0],
+            _ => rows[0],
         };
     }
 }

@@ -19,7 +19,10 @@ internal sealed class WayInOperations(LinkRules rules, WayInStore store, Contain
     public Task<Outcome<Page<WayInView>>> ListAsync(Caller caller, LoginName who, CancellationToken cancel) =>
         rules.Person(caller, who, Permission.ReadMailbox, Permission.ReadAccess, cancel)
             .RunAsync<Page<WayInView>>(async person =>
-                new Page<WayInView>([.. (await store.ListAsync([person], cancel)).Select(View)], null));
+            {
+                var ways = await store.ListAsync([person], cancel);
+                return new Page<WayInView>([.. ways.Select(View)], null);
+            });
 
     /// <summary>Call it before the password is set. The help desk may not change forwarding or shares.</summary>
     public static Refusal? RequireToEnd(Caller caller, bool ends) =>
@@ -58,8 +61,11 @@ internal sealed class WayInOperations(LinkRules rules, WayInStore store, Contain
                 caller.Warn($"This way into {open.Person.Name} remains. {View(open)}.");
             }
 
-            caller.Warn(ends || left is [] ? null
-                : "For a new person, set the password with endOtherAccess (--end-other-access on the command line).");
+            if (!ends && left is not [])
+            {
+                caller.Warn(
+                    "For a new person, set the password with endOtherAccess (--end-other-access on the command line).");
+            }
         }
         catch (StoreUnavailableException)
         {
@@ -74,6 +80,10 @@ internal sealed class WayInOperations(LinkRules rules, WayInStore store, Contain
             ? [.. open.Person.User!.AppPasswords.Select(static device => device.Name)] : open.Names;
         return new(open.Way.Kind, open.Way.Title, names, open.Way.Ends.Length > 0);
     }
+
+    private static bool IsForwardedCopyOf(AccountRecord user, SpoolRow row) =>
+        row.Remote!.Clearance?.Route is { Kind: RouteKind.Forward, HasCopy: true, OtherUsers: [] } route
+        && route.User == user.Id;
 
     /// <summary>The password may have been set, so a client that disconnects must not cancel this.</summary>
     private async Task EndAsync(Caller caller, Invitee person)
@@ -93,13 +103,17 @@ internal sealed class WayInOperations(LinkRules rules, WayInStore store, Contain
     private async Task RemoveHeldForwardsAsync(Caller caller, AccountRecord user)
     {
         SpoolId after = default;
-        while (await queued.ListQueuedAsync(user, after, RowsPerCommit, CancellationToken.None) is [.., var last] rows)
+        while (true)
         {
-            var forwards = rows.Where(row =>
-                row.Remote!.Clearance?.Route is { Kind: RouteKind.Forward, HasCopy: true, OtherUsers: [] } route
-                && route.User == user.Id);
+            var rows = await queued.ListQueuedAsync(user, after, RowsPerCommit, CancellationToken.None);
+            if (rows.IsEmpty)
+            {
+                return;
+            }
+
+            var forwards = rows.Where(row => IsForwardedCopyOf(user, row));
             await queue.RemoveOfUserAsync(caller, user.Id, [.. forwards]);
-            after = last.Id;
+            after = rows[^1].Id;
         }
     }
 }
