@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Accounts.References;
 using MailCluster.Admin.Accounts.Tenants;
@@ -27,10 +28,7 @@ internal sealed class DomainOperations(
             return refusal;
         }
 
-        var rows = caller.Tenant is { } own
-            ? await engine.ReadAsync(
-                session => session.ListDomainsAsync(own, page.After ?? "", page.RowsToRead), cancellationToken)
-            : await directory.ListDomainsAsync(page.After, page.RowsToRead, cancellationToken);
+        var rows = await ListRowsAsync(caller, page, cancellationToken);
         var views = new Dictionary<string, DomainView>(rows.Length);
         foreach (var row in rows)
         {
@@ -40,14 +38,29 @@ internal sealed class DomainOperations(
         return page.Of(rows, row => views[row.Name], row => row.Name);
     }
 
-    public async Task<Outcome<DomainView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadTenant) is { } denied ? denied
-        : await lookup.FindDomainAsync(caller, name, cancellationToken) is { } found
-            ? await ViewAsync(found, cancellationToken)
-        : caller.Tenant is not null
-            && await claims.FindAsync(caller, name, null, cancellationToken) is { Value: { } claim }
-            ? Pending(claim)
-        : Refusal.NotFound("domain", name);
+    public async Task<Outcome<DomainView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await lookup.FindDomainAsync(caller, name, cancellationToken) is { } found)
+        {
+            return await ViewAsync(found, cancellationToken);
+        }
+
+        if (caller.Tenant is not null)
+        {
+            var claim = await claims.FindAsync(caller, name, null, cancellationToken);
+            if (!claim.IsRefused)
+            {
+                return Pending(claim.Value);
+            }
+        }
+
+        return Refusal.NotFound("domain", name);
+    }
 
     /// <summary>
     /// Creates the tenant if it does not exist, and says so in the result. A tenant's own request only creates a claim.
@@ -92,8 +105,12 @@ internal sealed class DomainOperations(
         }
 
         await router.RefreshAsync([domain.Name], cancellationToken);
-        var view = await directory.FindDomainAsync(domain.Name, cancellationToken) is { } added
-            ? await ViewAsync(added, cancellationToken) : new DomainView(domain.Name, tenant);
+        var view = new DomainView(domain.Name, tenant);
+        if (await directory.FindDomainAsync(domain.Name, cancellationToken) is { } added)
+        {
+            view = await ViewAsync(added, cancellationToken);
+        }
+
         return view with { CreatedTenant = isNewTenant ? view.Tenant : null };
     }
 
@@ -108,29 +125,29 @@ internal sealed class DomainOperations(
 
         if (await lookup.FindDomainAsync(caller, name, cancellationToken) is not { } domain)
         {
-            return caller.IsHost ? Refusal.NotFound("domain", name)
-                : await claims.RemoveAsync(caller, name, null, cancellationToken);
+            if (caller.IsHost)
+            {
+                return Refusal.NotFound("domain", name);
+            }
+
+            return await claims.RemoveAsync(caller, name, null, cancellationToken);
         }
 
-        // Removing the domain and adding it again would lift its limits.
-        if (!caller.IsHost && await quotas.FindAsync(new LimitTarget.Domain(domain.Name), cancellationToken)
-            is { Domain: { StorageOctets: > MailboxLimits.None } or { RetentionDays: > MailboxLimits.None } })
-        {
-            return Refusal.Forbidden($"{domain.Name} has its own limits, so only the host can remove it.");
-        }
-
-        var locked = caller.IsHost ? null : await locks.FindLockedUserAsync(domain.Id, cancellationToken);
-        if ((caller.RequireOther(domain) ?? caller.RequireUnlocked(locked)) is { } refusal)
+        if (await RequireMayRemoveAsync(caller, domain, cancellationToken) is { } refusal)
         {
             return refusal;
         }
 
-        if (!withContents && await ContentsAsync(domain, cancellationToken) is { IsEmpty: false } contents)
+        if (!withContents)
         {
-            return Refusal.InUse(
-                "The domain is not empty",
-                $"{name} has {contents.Describe()}. To remove these with the domain, pass withUsers=true "
-                + "(--with-users on the command line).");
+            var contents = await ContentsAsync(domain, cancellationToken);
+            if (!contents.IsEmpty)
+            {
+                return Refusal.InUse(
+                    "The domain is not empty",
+                    $"{name} has {contents.Describe()}. To remove these with the domain, pass withUsers=true "
+                    + "(--with-users on the command line).");
+            }
         }
 
         await usage.RecordAsync(domain.Tenant, cancellationToken);
@@ -143,6 +160,37 @@ internal sealed class DomainOperations(
 
     private static DomainView Pending(DomainClaimView claim) => new(claim.Name, claim.Tenant) { Pending = claim };
 
+    private async Task<ImmutableArray<DomainRecord>> ListRowsAsync(
+        Caller caller, PageRequest page, CancellationToken cancellationToken)
+    {
+        if (caller.Tenant is { } own)
+        {
+            return await engine.ReadAsync(
+                session => session.ListDomainsAsync(own, page.After ?? "", page.RowsToRead), cancellationToken);
+        }
+
+        return await directory.ListDomainsAsync(page.After, page.RowsToRead, cancellationToken);
+    }
+
+    private async Task<Refusal?> RequireMayRemoveAsync(
+        Caller caller, DomainRecord domain, CancellationToken cancellationToken)
+    {
+        if (caller.IsHost)
+        {
+            return caller.RequireOther(domain);
+        }
+
+        // Removing the domain and adding it again would lift its limits.
+        var limits = await quotas.FindAsync(new LimitTarget.Domain(domain.Name), cancellationToken);
+        if (limits is { Domain: { StorageOctets: > MailboxLimits.None } or { RetentionDays: > MailboxLimits.None } })
+        {
+            return Refusal.Forbidden($"{domain.Name} has its own limits, so only the host can remove it.");
+        }
+
+        var locked = await locks.FindLockedUserAsync(domain.Id, cancellationToken);
+        return caller.RequireOther(domain) ?? caller.RequireUnlocked(locked);
+    }
+
     /// <summary>Lists the domain's contents, reading only as many names as an error message shows.</summary>
     private async Task<DomainContents> ContentsAsync(DomainRecord domain, CancellationToken cancellationToken)
     {
@@ -150,14 +198,23 @@ internal sealed class DomainOperations(
         var aliases = await directory.ListAliasesAsync(domain.Name, null, NameList.RowsToRead, cancellationToken);
         var signingKeys = await keys.ListAsync(DomainName.ToAscii(domain.Name), cancellationToken);
         var postmaster = await directory.FindAccountAsync(AddressName.Postmaster, domain.Name, cancellationToken);
-        var mail = postmaster is null ? null : await directory.TotalsAsync(postmaster.Id.Mailbox, cancellationToken);
+        long messages = 0;
+        if (postmaster is not null)
+        {
+            var totals = await directory.TotalsAsync(postmaster.Id.Mailbox, cancellationToken);
+            messages = totals?.Messages ?? 0;
+        }
+
         return new(
             [.. users.Select(static user => user.Address).Where(static user => !DomainContents.IsPostmaster(user))],
             [.. aliases.Select(static alias => $"{alias.LocalPart}@{alias.DomainName}")],
             [.. signingKeys.Select(static key => key.Selector)],
-            mail?.Messages ?? 0);
+            messages);
     }
 
-    private async ValueTask<DomainView> ViewAsync(DomainRecord row, CancellationToken cancellationToken) =>
-        new(row.Name, (await directory.FindTenantAsync(row.Tenant, cancellationToken))?.Name ?? "");
+    private async ValueTask<DomainView> ViewAsync(DomainRecord row, CancellationToken cancellationToken)
+    {
+        var tenant = await directory.FindTenantAsync(row.Tenant, cancellationToken);
+        return new(row.Name, tenant?.Name ?? "");
+    }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
@@ -14,6 +15,8 @@ internal sealed class CertificateOperations(
 {
     /// <summary>All tenants share the CA's limits, so none may use them up by forcing renewals.</summary>
     public static readonly TimeSpan TenantRenewalInterval = TimeSpan.FromDays(1);
+
+    private static readonly TimeSpan TenantRetryInterval = TimeSpan.FromHours(1);
 
     private static readonly CertificatesView Off = new(IsEnabled: false, null, [], null);
 
@@ -32,10 +35,14 @@ internal sealed class CertificateOperations(
             return PageRequest.InvalidAfter;
         }
 
-        var named = name is null ? null : await FindAsync(caller, name, cancellationToken);
-        if (named is [])
+        List<Found>? named = null;
+        if (name is not null)
         {
-            return NotFound(name!);
+            named = await FindAsync(caller, name, cancellationToken);
+            if (named is [])
+            {
+                return NotFound(name);
+            }
         }
 
         if (accounts is null)
@@ -45,8 +52,17 @@ internal sealed class CertificateOperations(
 
         var now = time.GetUtcNow();
         var states = new CertificateStates(await accounts.FindAsync(cancellationToken), now);
-        var rows = named is not null ? [.. named.Select(static one => one.Row)] : await store.ListAsync(
-            new(caller.Tenant, onlyStuck ? now : null), after, page.RowsToRead, cancellationToken);
+        ImmutableArray<CertificateRow> rows;
+        if (named is not null)
+        {
+            rows = [.. named.Select(static one => one.Row)];
+        }
+        else
+        {
+            var filter = new CertificateFilter(caller.Tenant, onlyStuck ? now : null);
+            rows = await store.ListAsync(filter, after, page.RowsToRead, cancellationToken);
+        }
+
         var found = page.Of(
             rows, states.View, static last => FormattableString.Invariant($"{last.Id.Subject}/{last.Id.Domain}"));
         return new CertificatesView(IsEnabled: true, states.Paused, found.Items, found.Next);
@@ -64,7 +80,7 @@ internal sealed class CertificateOperations(
         }
 
         var found = await FindAsync(caller, name, cancellationToken);
-        if (found is not [var (row, tenant), ..])
+        if (found is [])
         {
             return NotFound(name);
         }
@@ -75,30 +91,17 @@ internal sealed class CertificateOperations(
         }
 
         var now = time.GetUtcNow();
-        var hasFailed = row.Progress.Problem is not null
-            || row.Progress.Names?.Any(static one => one.Failures > 0) == true;
-        if (!caller.May(Permission.ChangeHost)
-            && row.Progress.LastOrder + (hasFailed ? TimeSpan.FromHours(1) : TenantRenewalInterval) is { } next
-            && next > now)
+        var (row, tenant) = found[0];
+        var isHost = caller.May(Permission.ChangeHost);
+        if (!isHost && RefuseEarlyOrder(row, now) is { } tooEarly)
         {
-            return Refusal.Conflict(
-                "The certificate was ordered recently",
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"The CA limits orders, so you can request the next one for {row.Id.Subject} at {next:u}. New "
-                    + $"names and failed orders are tried automatically."));
+            return tooEarly;
         }
 
         using var audit = caller.Audit("certificate.renew", tenant, row.Id.Subject);
-        var isHost = caller.May(Permission.ChangeHost);
-        if (isHost && (await accounts.FindAsync(cancellationToken)).Pause.Until > now)
+        if (isHost)
         {
-            _ = await accounts.ChangePauseAsync(
-                static pause => pause with
-                {
-                    PausedUntil = DateTimeOffset.UnixEpoch, HeldUntil = DateTimeOffset.UnixEpoch,
-                },
-                cancellationToken);
+            await EndPauseAsync(accounts, now, cancellationToken);
         }
 
         foreach (var one in found)
@@ -121,25 +124,75 @@ internal sealed class CertificateOperations(
             return null;
         }
 
-        var (row, now) = (await RowAsync(domain, cancellationToken), time.GetUtcNow());
-        if (row.Progress.Names?.Any(
-            static name => name.Check is NameCheck.NoAddress or NameCheck.Elsewhere or NameCheck.Unknown) == true)
+        var row = await RowAsync(domain, cancellationToken);
+        var now = time.GetUtcNow();
+        var needsRecheck = row.Progress.Names?.Any(
+            static name => name.Check is NameCheck.NoAddress or NameCheck.Elsewhere or NameCheck.Unknown) == true;
+        if (needsRecheck)
         {
             _ = await store.RecheckAsync(row.Id, now, cancellationToken);
         }
 
-        return [.. new CertificateStates(await accounts.FindAsync(cancellationToken), now).Of(row)];
+        var states = new CertificateStates(await accounts.FindAsync(cancellationToken), now);
+        return [.. states.Of(row)];
     }
 
     private static Refusal NotFound(string name) => Refusal.NotFound("domain or host name", name);
 
+    private static Refusal? RefuseEarlyOrder(CertificateRow row, DateTimeOffset now)
+    {
+        var hasFailed = row.Progress.Problem is not null
+            || row.Progress.Names?.Any(static one => one.Failures > 0) == true;
+        var interval = hasFailed ? TenantRetryInterval : TenantRenewalInterval;
+        if (row.Progress.LastOrder + interval is not { } next || next <= now)
+        {
+            return null;
+        }
+
+        return Refusal.Conflict(
+            "The certificate was ordered recently",
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"The CA limits orders, so you can request the next one for {row.Id.Subject} at {next:u}. New "
+                + $"names and failed orders are tried automatically."));
+    }
+
+    private static async Task EndPauseAsync(
+        AcmeAccountStore accounts, DateTimeOffset now, CancellationToken cancellationToken)
+    {
+        var account = await accounts.FindAsync(cancellationToken);
+        if (account.Pause.Until > now)
+        {
+            _ = await accounts.ChangePauseAsync(
+                static pause => pause with
+                {
+                    PausedUntil = DateTimeOffset.UnixEpoch, HeldUntil = DateTimeOffset.UnixEpoch,
+                },
+                cancellationToken);
+        }
+    }
+
     private static bool TryParseAfter(string? text, out CertificateId? after)
     {
-        after = text?.Split('/') is [var subject, var number] && !subject.Any(char.IsControl)
-            && long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var domain)
-            ? new(domain, subject)
-            : null;
-        return text is null || after is not null;
+        after = null;
+        if (text is null)
+        {
+            return true;
+        }
+
+        if (text.Split('/') is not [var subject, var number])
+        {
+            return false;
+        }
+
+        if (subject.Any(char.IsControl)
+            || !long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var domain))
+        {
+            return false;
+        }
+
+        after = new(domain, subject);
+        return true;
     }
 
     /// <summary>Finds two certificates if the host's name is also a hosted domain.</summary>
@@ -157,20 +210,42 @@ internal sealed class CertificateOperations(
             found.Add(new(await RowAsync(domain, cancellationToken), domain.Tenant));
         }
 
-        if (caller.Tenant is null
-            && await store.FindAsync(new(0, DomainName.ToAscii(name)), cancellationToken) is { } host)
+        if (caller.Tenant is null)
         {
-            found.Add(new(host, null));
+            var host = await store.FindAsync(new(0, DomainName.ToAscii(name)), cancellationToken);
+            if (host is not null)
+            {
+                found.Add(new(host, null));
+            }
         }
 
-        if (found.Count == 0 && name.Split('.', 2) is [var label, var rest]
-            && CertificateId.DomainLabels.Contains(label)
-            && await lookup.FindDomainAsync(caller, rest, cancellationToken) is { } parent)
+        if (found.Count > 0)
+        {
+            return found;
+        }
+
+        if (await FindParentAsync(caller, name, cancellationToken) is { } parent)
         {
             found.Add(new(await RowAsync(parent, cancellationToken), parent.Tenant));
         }
 
         return found;
+    }
+
+    /// <summary>Finds the domain whose certificate covers a name such as mail.example.test.</summary>
+    private async Task<DomainRecord?> FindParentAsync(Caller caller, string name, CancellationToken cancellationToken)
+    {
+        if (name.Split('.', 2) is not [var label, var parent])
+        {
+            return null;
+        }
+
+        if (!CertificateId.DomainLabels.Contains(label))
+        {
+            return null;
+        }
+
+        return await lookup.FindDomainAsync(caller, parent, cancellationToken);
     }
 
     /// <summary>The row of a new domain is added in the background, so it may not exist yet.</summary>

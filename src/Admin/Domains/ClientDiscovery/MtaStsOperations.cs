@@ -33,9 +33,13 @@ internal sealed class MtaStsOperations(
             return Refusal.NotFound("domain", domain);
         }
 
-        if (mode == "enforce" && await CheckExchangersAsync(owned.Name, cancellationToken) is { } refusal)
+        if (mode == "enforce")
         {
-            return refusal;
+            var refusal = await CheckExchangersAsync(owned.Name, cancellationToken);
+            if (refusal is not null)
+            {
+                return refusal;
+            }
         }
 
         var old = await settings.FindAsync(owned.Name, cancellationToken);
@@ -45,19 +49,27 @@ internal sealed class MtaStsOperations(
     }
 
     /// <summary>Senders cache an enforced policy, so a wrong one blocks mail even after it is corrected.</summary>
-    private async Task<Refusal?> CheckExchangersAsync(string domain, CancellationToken cancellationToken) =>
-        await records.FindUnlistedExchangerAsync(DomainName.ToAscii(domain), endpoints.Exchangers, cancellationToken)
-            switch
+    private async Task<Refusal?> CheckExchangersAsync(string domain, CancellationToken cancellationToken)
+    {
+        var (unlisted, isKnown) = await records.FindUnlistedExchangerAsync(
+            DomainName.ToAscii(domain), endpoints.Exchangers, cancellationToken);
+        if (unlisted is not null)
         {
-            ({ } other, _) => Refusal.Conflict(
+            return Refusal.Conflict(
                 "The policy would block mail",
-                $"{domain} has the MX host {other}, but the policy allows only "
-                + $"{string.Join(", ", endpoints.Exchangers)}. Change the MX record first."),
-            (_, false) => Refusal.Conflict(
+                $"{domain} has the MX host {unlisted}, but the policy allows only "
+                + $"{string.Join(", ", endpoints.Exchangers)}. Change the MX record first.");
+        }
+
+        if (!isKnown)
+        {
+            return Refusal.Conflict(
                 "The policy cannot be checked",
-                $"The DNS lookup of the MX records of {domain} failed, so the policy might block mail. Try again."),
-            _ => null,
-        };
+                $"The DNS lookup of the MX records of {domain} failed, so the policy might block mail. Try again.");
+        }
+
+        return null;
+    }
 
     private MtaStsView View(string? chosenMode)
     {

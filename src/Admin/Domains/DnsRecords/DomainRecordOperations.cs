@@ -25,40 +25,7 @@ internal sealed class DomainRecordOperations(
     public Task<Outcome<DomainRecordsView>> CheckAsync(
         Caller caller, string domain, CancellationToken cancellationToken) =>
         lookup.Domain(caller, Permission.ReadTenant, domain, cancellationToken)
-        .RunAsync<DomainRecordsView>(async owned =>
-        {
-            var mayChange = caller.May(Permission.ChangeTenant);
-            if (mayChange)
-            {
-                await keyring.AddMissingAsync(caller, owned, cancellationToken);
-            }
-
-            var chosen = await settings.FindAsync(owned.Name, cancellationToken);
-            var senders = hosts.WithPoolsOf(owned.Name, owned.Tenant, await sending.OfDomainAsync(owned));
-            var found = await records.CheckAsync(
-                domain, senders with { StsId = endpoints.StsPolicyOf(chosen.MtaStsMode).Id },
-                chosen.ToPublish(await store.ListAsync(domain, cancellationToken)), cancellationToken);
-            if (mayChange)
-            {
-                _ = await keyring.ActivatePublishedAsync(caller, owned, found, cancellationToken);
-            }
-
-            await router.RefreshAsync([owned.Name], cancellationToken);
-            await monitor.CheckAsync([new(owned.Id, owned.Name)], MxMonitor.CheckTimeout, cancellationToken);
-            return new DomainRecordsView(
-            [
-                .. found.Select(static record => new DomainRecordView(
-                    record.Name, record.Type, record.Wanted, record.Found,
-                    record.State.ToString().ToLowerInvariant(), record.Why)
-                {
-                    Purpose = record.Purpose(), Optional = record.IsOptional(),
-                }),
-            ])
-            {
-                Zone = ZoneRecords.ToZoneFile(found),
-                Certificates = await certificates.RecheckAsync(owned, cancellationToken),
-            };
-        });
+        .RunAsync(owned => CheckRecordsAsync(caller, owned, domain, cancellationToken));
 
     public Task<Outcome<SigningKeysView>> ListKeysAsync(
         Caller caller, string domain, CancellationToken cancellationToken) =>
@@ -74,8 +41,12 @@ internal sealed class DomainRecordOperations(
             var chosen = await settings.FindAsync(owned.Name, cancellationToken);
             var change = await keyring.AddAsync(
                 caller, owned, DkimKeyring.Algorithms.Where(chosen.Allows), cancellationToken);
-            return DkimKeyring.RefusalOf(change, name) is { } refusal
-                ? refusal : await keyring.ViewAsync(owned, cancellationToken);
+            if (DkimKeyring.RefusalOf(change, name) is { } refusal)
+            {
+                return refusal;
+            }
+
+            return await keyring.ViewAsync(owned, cancellationToken);
         });
 
     public async Task<Refusal?> RemoveKeyAsync(
@@ -88,9 +59,13 @@ internal sealed class DomainRecordOperations(
 
         var owned = await lookup.FindDomainAsync(caller, domain, cancellationToken);
         using var audit = caller.Audit("dkim.remove", owned?.Tenant, domain).Set("selector", selector, null);
-        return (caller.IsHost || owned is not null)
-            && await store.RemoveAsync(DomainName.ToAscii(domain), selector, cancellationToken) == DirectoryChange.Done
-            ? null : Refusal.NotFound("key", selector);
+        if (!caller.IsHost && owned is null)
+        {
+            return Refusal.NotFound("key", selector);
+        }
+
+        var change = await store.RemoveAsync(DomainName.ToAscii(domain), selector, cancellationToken);
+        return change == DirectoryChange.Done ? null : Refusal.NotFound("key", selector);
     }
 
     /// <summary>Creates one key of each algorithm, because not all receivers support Ed25519 (RFC 8463).</summary>
@@ -109,5 +84,41 @@ internal sealed class DomainRecordOperations(
         }
 
         return DirectoryChange.Done;
+    }
+
+    private static DomainRecordView View(PublishedRecord record) =>
+        new(record.Name, record.Type, record.Wanted, record.Found, record.State.ToString().ToLowerInvariant(),
+            record.Why)
+        {
+            Purpose = record.Purpose(), Optional = record.IsOptional(),
+        };
+
+    /// <param name="domain">The name as the caller wrote it.</param>
+    private async Task<Outcome<DomainRecordsView>> CheckRecordsAsync(
+        Caller caller, DomainRecord owned, string domain, CancellationToken cancellationToken)
+    {
+        var mayChange = caller.May(Permission.ChangeTenant);
+        if (mayChange)
+        {
+            await keyring.AddMissingAsync(caller, owned, cancellationToken);
+        }
+
+        var chosen = await settings.FindAsync(owned.Name, cancellationToken);
+        var senders = hosts.WithPoolsOf(owned.Name, owned.Tenant, await sending.OfDomainAsync(owned));
+        var expected = senders with { StsId = endpoints.StsPolicyOf(chosen.MtaStsMode).Id };
+        var keys = await store.ListAsync(domain, cancellationToken);
+        var found = await records.CheckAsync(domain, expected, chosen.ToPublish(keys), cancellationToken);
+        if (mayChange)
+        {
+            _ = await keyring.ActivatePublishedAsync(caller, owned, found, cancellationToken);
+        }
+
+        await router.RefreshAsync([owned.Name], cancellationToken);
+        await monitor.CheckAsync([new(owned.Id, owned.Name)], MxMonitor.CheckTimeout, cancellationToken);
+        return new DomainRecordsView([.. found.Select(View)])
+        {
+            Zone = ZoneRecords.ToZoneFile(found),
+            Certificates = await certificates.RecheckAsync(owned, cancellationToken),
+        };
     }
 }

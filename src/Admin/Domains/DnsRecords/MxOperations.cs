@@ -26,18 +26,24 @@ internal sealed class MxOperations(CallerDirectory lookup, MxMonitor monitor)
         }
 
         var scope = await lookup.FindScopeAsync(caller, tenant, cancellationToken);
-        if (scope.IsRefused || !page.TryAfterNumber(out var after))
+        if (scope.IsRefused)
         {
-            return scope.Refusal ?? PageRequest.InvalidAfter;
+            return scope.Refusal;
         }
 
-        var (of, before) = (scope.Value.Id, page.After is null ? long.MaxValue : after);
+        if (!page.TryAfterNumber(out var after))
+        {
+            return PageRequest.InvalidAfter;
+        }
+
+        var of = scope.Value.Id;
+        var before = page.After is null ? long.MaxValue : after;
         var newest = await monitor.States.ListAsync(of, onlyWrong: false, before, LookupsMax, cancellationToken);
         var wrong = await monitor.States.ListAsync(of, onlyWrong: true, before, LookupsMax, cancellationToken);
         await monitor.CheckAsync([.. newest.Union(wrong)], MxMonitor.ListTimeout, cancellationToken);
+        var rows = await monitor.States.ListAsync(of, onlyWrong: true, before, page.RowsToRead, cancellationToken);
         return page.Of(
-            await monitor.States.ListAsync(of, onlyWrong: true, before, page.RowsToRead, cancellationToken),
-            static row => new MxStateView(row.Name, row.State!, row.Checked),
+            rows, static row => new MxStateView(row.Name, row.State!, row.Checked),
             static row => row.Domain.Value.ToString(CultureInfo.InvariantCulture));
     }
 
@@ -50,9 +56,9 @@ internal sealed class MxOperations(CallerDirectory lookup, MxMonitor monitor)
             return denied;
         }
 
-        var stored =
-            (await monitor.States.FindAsync(names, cancellationToken)).RemoveAll(row => !caller.Manages(row.Tenant));
-        return (await monitor.CheckAsync(stored, MxMonitor.ListTimeout, cancellationToken))
-            .ToDictionary(static row => row.Name, static row => row.IsTenantSuspended ? "suspended" : row.State);
+        var stored = await monitor.States.FindAsync(names, cancellationToken);
+        var managed = stored.RemoveAll(row => !caller.Manages(row.Tenant));
+        var rows = await monitor.CheckAsync(managed, MxMonitor.ListTimeout, cancellationToken);
+        return rows.ToDictionary(static row => row.Name, static row => row.IsTenantSuspended ? "suspended" : row.State);
     }
 }

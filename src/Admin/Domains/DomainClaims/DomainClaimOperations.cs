@@ -21,18 +21,28 @@ internal sealed class DomainClaimOperations(
         Refusal.Full("Too many domains", $"{tenant} has reached its domain limit. Only the host can raise it.");
 
     public async Task<Outcome<Page<DomainClaimView>>> ListAsync(
-        Caller caller, PageRequest page, CancellationToken cancellationToken) =>
-        (caller.Require(Permission.ReadTenant) ?? page.Fault) is { } refusal ? refusal
-        : !page.TryAfterTenantAndName(out var after) ? PageRequest.InvalidAfter
-        : page.Of(
-            await claims.ListAsync(caller.Tenant, after, page.RowsToRead, cancellationToken), View,
-            static row => $"{row.Tenant.Value}/{row.AsciiName}");
+        Caller caller, PageRequest page, CancellationToken cancellationToken)
+    {
+        if ((caller.Require(Permission.ReadTenant) ?? page.Fault) is { } refusal)
+        {
+            return refusal;
+        }
 
-    public Task<Outcome<DomainClaimView>> FindAsync(
-        Caller caller, string name, string? tenant, CancellationToken cancellationToken) =>
-        WithClaimAsync(
-            caller, Permission.ReadTenant, name, tenant, static _ => Task.FromResult<Refusal?>(null),
-            cancellationToken);
+        if (!page.TryAfterTenantAndName(out var after))
+        {
+            return PageRequest.InvalidAfter;
+        }
+
+        var rows = await claims.ListAsync(caller.Tenant, after, page.RowsToRead, cancellationToken);
+        return page.Of(rows, View, static row => $"{row.Tenant.Value}/{row.AsciiName}");
+    }
+
+    public async Task<Outcome<DomainClaimView>> FindAsync(
+        Caller caller, string name, string? tenant, CancellationToken cancellationToken)
+    {
+        var found = await FindClaimAsync(caller, Permission.ReadTenant, name, tenant, cancellationToken);
+        return found.IsRefused ? found.Refusal : View(found.Value);
+    }
 
     /// <summary>Repeating a claim returns the same record.</summary>
     public async Task<Outcome<DomainClaimView>> AddAsync(
@@ -49,20 +59,30 @@ internal sealed class DomainClaimOperations(
         }
 
         var scope = await lookup.FindScopeAsync(caller, domain.Tenant, cancellationToken);
-        if (scope.Value is not { Id: { } tenant, Name: { } tenantName })
+        if (scope.IsRefused)
         {
-            return scope.Refusal ?? Refusal.Invalid("The tenant", "Name the tenant that claims the domain.");
+            return scope.Refusal;
         }
 
-        if ((await lookup.FindDomainAsync(caller, domain.Name, cancellationToken))?.Tenant == tenant)
+        if (scope.Value is not { Id: { } tenant, Name: not null })
+        {
+            return Refusal.Invalid("The tenant", "Name the tenant that claims the domain.");
+        }
+
+        var tenantName = scope.Value.Name;
+        var hosted = await lookup.FindDomainAsync(caller, domain.Name, cancellationToken);
+        if (hosted?.Tenant == tenant)
         {
             return Refusal.From(DirectoryChange.AlreadyExists, "domain", domain.Name)!;
         }
 
-        if (caller.IsHost
-            && await RefuseOrderAsync(caller, tenant, tenantName, domain.Name, cancellationToken) is { } no)
+        if (caller.IsHost)
         {
-            return no;
+            var refusal = await RefuseOrderAsync(caller, tenant, tenantName, domain.Name, cancellationToken);
+            if (refusal is not null)
+            {
+                return refusal;
+            }
         }
 
         var claim = NewClaim(tenant, tenantName, domain.Name);
@@ -86,29 +106,46 @@ internal sealed class DomainClaimOperations(
 
     /// <summary>Activates the domain if DNS has the claim's record.</summary>
     public async Task<Refusal?> VerifyAsync(
-        Caller caller, string name, string? tenant, CancellationToken cancellationToken) =>
-        (await WithClaimAsync(
-            caller, Permission.ChangeTenant, name, tenant,
-            async claim => await CheckProofAsync(View(claim), cancellationToken)
-                ?? await ActivateAsync(caller, "domain.verify", claim, cancellationToken),
-            cancellationToken)).Refusal;
+        Caller caller, string name, string? tenant, CancellationToken cancellationToken)
+    {
+        var found = await FindClaimAsync(caller, Permission.ChangeTenant, name, tenant, cancellationToken);
+        if (found.Value is not { } claim)
+        {
+            return found.Refusal;
+        }
+
+        if (await CheckProofAsync(View(claim), cancellationToken) is { } unproven)
+        {
+            return unproven;
+        }
+
+        return await ActivateAsync(caller, "domain.verify", claim, cancellationToken);
+    }
 
     public async Task<Refusal?> ApproveAsync(
-        Caller caller, string name, string? tenant, CancellationToken cancellationToken) =>
-        (await WithClaimAsync(
-            caller, Permission.ChangeHost, name, tenant,
-            claim => ActivateAsync(caller, "domain.approve", claim, cancellationToken), cancellationToken)).Refusal;
+        Caller caller, string name, string? tenant, CancellationToken cancellationToken)
+    {
+        var found = await FindClaimAsync(caller, Permission.ChangeHost, name, tenant, cancellationToken);
+        if (found.Value is not { } claim)
+        {
+            return found.Refusal;
+        }
+
+        return await ActivateAsync(caller, "domain.approve", claim, cancellationToken);
+    }
 
     public async Task<Refusal?> RemoveAsync(
-        Caller caller, string name, string? tenant, CancellationToken cancellationToken) =>
-        (await WithClaimAsync(
-            caller, Permission.ChangeTenant, name, tenant,
-            async claim =>
-            {
-                using var audit = caller.Audit("domain.reject", claim.Tenant, claim.Name).Set("state", "pending", null);
-                return Refusal.From(await claims.RemoveAsync(claim, cancellationToken), "pending domain", name);
-            },
-            cancellationToken)).Refusal;
+        Caller caller, string name, string? tenant, CancellationToken cancellationToken)
+    {
+        var found = await FindClaimAsync(caller, Permission.ChangeTenant, name, tenant, cancellationToken);
+        if (found.Value is not { } claim)
+        {
+            return found.Refusal;
+        }
+
+        using var audit = caller.Audit("domain.reject", claim.Tenant, claim.Name).Set("state", "pending", null);
+        return Refusal.From(await claims.RemoveAsync(claim, cancellationToken), "pending domain", name);
+    }
 
     /// <summary>Returns the claim of a tenant that does not exist yet, to be stored with that tenant.</summary>
     public Outcome<DomainClaim> PrepareOrder(Caller caller, string tenantName, string domain)
@@ -138,7 +175,8 @@ internal sealed class DomainClaimOperations(
             return Refusal.From(DirectoryChange.AlreadyExists, "domain", domain);
         }
 
-        return await claims.HasRoomAsync(tenant, cancellationToken) ? null : AtLimit(tenantName);
+        var hasRoom = await claims.HasRoomAsync(tenant, cancellationToken);
+        return hasRoom ? null : AtLimit(tenantName);
     }
 
     private async Task<Refusal?> CheckProofAsync(DomainClaimView claim, CancellationToken cancellationToken) =>
@@ -164,25 +202,42 @@ internal sealed class DomainClaimOperations(
             await router.RefreshAsync([claim.Name], cancellationToken);
         }
 
-        return result switch
+        if (result == DirectoryChange.AlreadyExists)
         {
-            DirectoryChange.AlreadyExists => Refusal.Taken(
-                "The domain is in use", $"{claim.Name} is already hosted here. The host can move it."),
-            DirectoryChange.Conflict when await lookup.FindTenantAsync(caller, claim.TenantName, cancellationToken)
-                is { Limits.Domains: not null } => AtLimit(claim.TenantName),
-            DirectoryChange.Conflict => Refusal.Full(
-                "Too many domains",
-                "A tenant can activate as many domains as it may have users, and at least "
-                + $"{DomainClaimStore.ActiveAllowance}. Remove a domain, or ask the host to approve {claim.Name}."),
-            var change => Refusal.From(change, "pending domain", claim.Name),
-        };
+            return Refusal.Taken("The domain is in use", $"{claim.Name} is already hosted here. The host can move it.");
+        }
+
+        if (result == DirectoryChange.Conflict)
+        {
+            return await ExplainLimitAsync(caller, claim, cancellationToken);
+        }
+
+        return Refusal.From(result, "pending domain", claim.Name);
     }
 
-    private async Task<Outcome<DomainClaimView>> WithClaimAsync(
-        Caller caller, Permission permission, string name, string? tenant, Func<DomainClaim, Task<Refusal?>> action,
-        CancellationToken cancellationToken)
+    private async Task<Refusal> ExplainLimitAsync(Caller caller, DomainClaim claim, CancellationToken cancellationToken)
     {
-        var scope = caller.Require(permission) ?? await lookup.FindScopeAsync(caller, tenant, cancellationToken);
+        var tenant = await lookup.FindTenantAsync(caller, claim.TenantName, cancellationToken);
+        if (tenant is { Limits.Domains: not null })
+        {
+            return AtLimit(claim.TenantName);
+        }
+
+        return Refusal.Full(
+            "Too many domains",
+            "A tenant can activate as many domains as it may have users, and at least "
+            + $"{DomainClaimStore.ActiveAllowance}. Remove a domain, or ask the host to approve {claim.Name}.");
+    }
+
+    private async Task<Outcome<DomainClaim>> FindClaimAsync(
+        Caller caller, Permission permission, string name, string? tenant, CancellationToken cancellationToken)
+    {
+        if (caller.Require(permission) is { } denied)
+        {
+            return denied;
+        }
+
+        var scope = await lookup.FindScopeAsync(caller, tenant, cancellationToken);
         if (scope.IsRefused)
         {
             return scope.Refusal;
@@ -191,7 +246,7 @@ internal sealed class DomainClaimOperations(
         return await claims.FindAsync(scope.Value.Id, name, cancellationToken) switch
         {
             [] => Refusal.NotFound("pending domain", name),
-            [var claim] => await action(claim) is { } refusal ? refusal : View(claim),
+            [var claim] => claim,
             _ => Refusal.Conflict(
                 "Several tenants claim the domain", "Name the tenant (--tenant on the command line)."),
         };

@@ -33,7 +33,8 @@ internal sealed class RelayOperations(
                 return read.Refusal;
             }
 
-            var (old, target) = (TargetOf(domain), read.Value);
+            var old = TargetOf(domain);
+            var target = read.Value;
             using (caller.Audit("domain.relay", domain).Set("hosts", HostsText(old), HostsText(target))
                 .Set("tls", old is null ? null : NameOf(old.Tls), NameOf(target.Tls)))
             {
@@ -50,23 +51,13 @@ internal sealed class RelayOperations(
         Caller caller, string name, bool isForced, CancellationToken cancellationToken) =>
         lookup.Domain(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync(async domain =>
         {
-            if (!isForced && domain.Relay is not null
-                && await settings.CountRelayedAsync(domain, cancellationToken) is > 0 and var queued)
+            if (!isForced && domain.Relay is not null)
             {
-                return Refusal.Conflict(
-                    "Mail is waiting for the relay host",
-                    Invariant($"Queued messages for the relay host of {domain.Name}: {queued}. Without it they would ")
-                    + "follow the domain's MX records, and bounce if those name this server. Wait until they are "
-                    + "delivered, name another host, or force the removal.");
-            }
-
-            if (!isForced && domain.Relay is not null
-                && await moves.CountRelayedAsync(domain.Id, cancellationToken) is > 0 and var users)
-            {
-                return Refusal.Conflict(
-                    "Users are still at the relay host",
-                    Invariant($"Users of {domain.Name} whose mail goes to the relay host: {users}. ")
-                    + "Finish or cancel their move, or force the removal.");
+                var refusal = await RequireUnusedAsync(domain, cancellationToken);
+                if (refusal is not null)
+                {
+                    return refusal;
+                }
             }
 
             using var audit = caller.Audit("domain.relay", domain).Set("hosts", HostsText(TargetOf(domain)), null)
@@ -105,8 +96,12 @@ internal sealed class RelayOperations(
         {
             var queue = QueueOf(domain);
             var parts = (request.Recipient?.Trim() ?? "postmaster").Split('@', 2);
-            if ((parts is [_, var other] && DomainName.ToAscii(other) != queue.Domain
-                ? $"Use an address in {domain.Name}." : MailAddressText.LocalPartFault(parts[0])) is { } fault)
+            if (parts is [_, var other] && DomainName.ToAscii(other) != queue.Domain)
+            {
+                return Refusal.Invalid("The recipient", $"Use an address in {domain.Name}.");
+            }
+
+            if (MailAddressText.LocalPartFault(parts[0]) is { } fault)
             {
                 return Refusal.Invalid("The recipient", fault);
             }
@@ -116,12 +111,7 @@ internal sealed class RelayOperations(
                 return Refusal.Conflict("The domain has no relay host", $"Set a relay host for {domain.Name} first.");
             }
 
-            var address = $"{parts[0]}@{queue.Domain}";
-            var answer = await probe.AskAsync(queue, address);
-            var acceptsAll = answer.State == ProbeResult.Exists
-                && (await probe.AskAsync(queue, $"no-such-user-{Guid.NewGuid():N}@{queue.Domain}")).State
-                    == ProbeResult.Exists;
-            return new RelayTestView(address, answer.State.ToString().ToLowerInvariant(), answer.Detail, acceptsAll);
+            return await ProbeAsync(queue, $"{parts[0]}@{queue.Domain}");
         });
 
     private static QueueKey QueueOf(DomainRecord domain) => new(DomainName.ToAscii(domain.Name), domain.Tenant);
@@ -132,6 +122,43 @@ internal sealed class RelayOperations(
     private static string? HostsText(RelayTarget? target) => target is null ? null : string.Join(", ", target.Hosts);
 
     private static string NameOf(RelayTls tls) => tls.ToString().ToLowerInvariant();
+
+    private async Task<Refusal?> RequireUnusedAsync(DomainRecord domain, CancellationToken cancellationToken)
+    {
+        var queued = await settings.CountRelayedAsync(domain, cancellationToken);
+        if (queued > 0)
+        {
+            return Refusal.Conflict(
+                "Mail is waiting for the relay host",
+                Invariant($"Queued messages for the relay host of {domain.Name}: {queued}. Without it they would ")
+                + "follow the domain's MX records, and bounce if those name this server. Wait until they are "
+                + "delivered, name another host, or force the removal.");
+        }
+
+        var users = await moves.CountRelayedAsync(domain.Id, cancellationToken);
+        if (users > 0)
+        {
+            return Refusal.Conflict(
+                "Users are still at the relay host",
+                Invariant($"Users of {domain.Name} whose mail goes to the relay host: {users}. ")
+                + "Finish or cancel their move, or force the removal.");
+        }
+
+        return null;
+    }
+
+    private async Task<RelayTestView> ProbeAsync(QueueKey queue, string address)
+    {
+        var answer = await probe.AskAsync(queue, address);
+        var acceptsAll = false;
+        if (answer.State == ProbeResult.Exists)
+        {
+            var forUnknown = await probe.AskAsync(queue, $"no-such-user-{Guid.NewGuid():N}@{queue.Domain}");
+            acceptsAll = forUnknown.State == ProbeResult.Exists;
+        }
+
+        return new RelayTestView(address, answer.State.ToString().ToLowerInvariant(), answer.Detail, acceptsAll);
+    }
 
     private async Task<Outcome<RelayTarget>> ReadAsync(
         RelayRequest request, bool isNamedByHost, CancellationToken cancellationToken)
@@ -163,7 +190,10 @@ internal sealed class RelayOperations(
                 return Refusal.Invalid("One of the hosts", obstacle + ".");
             }
 
-            hosts = hosts.Contains(host) ? hosts : hosts.Add(host);
+            if (!hosts.Contains(host))
+            {
+                hosts = hosts.Add(host);
+            }
         }
 
         return new RelayTarget(hosts, tls, isNamedByHost);
