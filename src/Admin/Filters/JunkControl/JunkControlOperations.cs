@@ -21,14 +21,16 @@ internal sealed class JunkControlOperations(
             return denied;
         }
 
-        var (listOptions, greylistOptions) = (listSettings.Value, greylistSettings.Value);
+        var listOptions = listSettings.Value;
+        var greylistOptions = greylistSettings.Value;
+        var answers = await lists.TestAsync();
+        var entries = await greylist.CountAsync(cancellationToken);
+        long? heldSeconds = held.Lifetime > TimeSpan.Zero ? (long)held.Lifetime.TotalSeconds : null;
         return new JunkControlView(
-            [.. (await lists.TestAsync()).Select(static answer => View(answer, "working", "untested"))],
+            [.. answers.Select(static answer => View(answer, "working", "untested"))],
             listOptions.RefuseScore, listOptions.JunkScore,
-            new(
-                greylistOptions.IsOn, (long)greylistOptions.Delay.TotalSeconds,
-                await greylist.CountAsync(cancellationToken), greylistOptions.EntriesMax),
-            held.Lifetime > TimeSpan.Zero ? (long)held.Lifetime.TotalSeconds : null, quarantine.Rows);
+            new(greylistOptions.IsOn, (long)greylistOptions.Delay.TotalSeconds, entries, greylistOptions.EntriesMax),
+            heldSeconds, quarantine.Rows);
     }
 
     public async Task<Outcome<ClientScoreView>> CheckAsync(Caller caller, string client)

@@ -28,27 +28,34 @@ internal sealed class LearningOperations(
         }
 
         var counts = await lessons.CountAsync(time.GetUtcNow(), cancellationToken);
-        var state = !options.Classifies ? "off" : classifier.Loaded?.Model?.Audience.Value switch
+        var state = DescribeClassifier();
+        RescueView? rescues = null;
+        if (options.Classifies)
         {
-            null => "learning",
-            0 => "active for everybody",
-            > 0 => "active for one user",
-            _ => "active for one tenant",
-        };
+            rescues = await ReadRescuesAsync(filings, options, cancellationToken);
+        }
+
+        var waiting = options.Classifies ? counts.Waiting : 0;
         return new LearningView(
-            state, counts.Junk, counts.Wanted, options.LessonsMin, options.Classifies ? counts.Waiting : 0,
-            options.RspamdUrl is null ? null : counts.Unsent, options.TrustsCorrespondents,
-            options.Classifies ? await ReadRescuesAsync(filings, options, cancellationToken) : null);
+            state, counts.Junk, counts.Wanted, options.LessonsMin, waiting,
+            options.RspamdUrl is null ? null : counts.Unsent, options.TrustsCorrespondents, rescues);
     }
 
     public Task<Outcome<TenantLearningView>> FindAsync(
         Caller caller, string name, CancellationToken cancellationToken) =>
-        lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken).RunAsync<TenantLearningView>(
-            async tenant => new TenantLearningView(
-                await profiles.GetAsync(tenant.Id) is { IsLearningOff: false },
-                classifier.Loaded is { Rates: var rates } && await filings.ReadAsync(tenant.Id, cancellationToken)
-                    is var own ? new(own.Filed, own.Rescued, rates.ThresholdOf(tenant.Id), options.Threshold, [])
-                    : null));
+        lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken)
+        .RunAsync<TenantLearningView>(async tenant =>
+        {
+            var isEnabled = await profiles.GetAsync(tenant.Id) is { IsLearningOff: false };
+            if (classifier.Loaded is not { } loaded)
+            {
+                return new TenantLearningView(isEnabled, null);
+            }
+
+            var own = await filings.ReadAsync(tenant.Id, cancellationToken);
+            var threshold = loaded.Rates.ThresholdOf(tenant.Id);
+            return new TenantLearningView(isEnabled, new(own.Filed, own.Rescued, threshold, options.Threshold, []));
+        });
 
     public Task<Refusal?> SetAsync(Caller caller, string name, bool isOn, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync(async tenant =>
@@ -57,4 +64,20 @@ internal sealed class LearningOperations(
             await models.SetOptedOutAsync(tenant.Id, !isOn, cancellationToken);
             return (Refusal?)null;
         });
+
+    private string DescribeClassifier()
+    {
+        if (!options.Classifies)
+        {
+            return "off";
+        }
+
+        return classifier.Loaded?.Model?.Audience.Value switch
+        {
+            null => "learning",
+            0 => "active for everybody",
+            > 0 => "active for one user",
+            _ => "active for one tenant",
+        };
+    }
 }

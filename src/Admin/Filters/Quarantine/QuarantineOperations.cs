@@ -41,11 +41,15 @@ internal sealed class QuarantineOperations(
             return denied;
         }
 
-        var keepFor = s_keepFor;
-        if (settings.KeepFor is { } text
-            && (!Quantity.TryParseDuration(text, out keepFor) || keepFor < s_keepForMin || keepFor > s_keepForMax))
+        TimeSpan? keepFor = null;
+        if (settings.KeepFor is { } text)
         {
-            return Refusal.Invalid("The time to keep messages", "Use a time such as 12h or 30d, up to 90d.");
+            if (!Quantity.TryParseDuration(text, out var given) || given < s_keepForMin || given > s_keepForMax)
+            {
+                return Refusal.Invalid("The time to keep messages", "Use a time such as 12h or 30d, up to 90d.");
+            }
+
+            keepFor = given;
         }
 
         if (await lookup.FindTenantAsync(caller, name, cancellationToken) is not { } tenant)
@@ -54,9 +58,15 @@ internal sealed class QuarantineOperations(
         }
 
         var old = await store.FindRuleAsync(tenant.Id, cancellationToken);
-        var now = !settings.Enabled ? null : new QuarantineRule(
-            settings.KeepFor is null ? old?.KeepFor ?? keepFor : keepFor, settings.Users ?? old?.ForUsers ?? true,
-            settings.Digest ?? old?.HasDigest ?? false);
+        QuarantineRule? now = null;
+        if (settings.Enabled)
+        {
+            now = new QuarantineRule(
+                KeepFor: keepFor ?? old?.KeepFor ?? s_keepFor,
+                ForUsers: settings.Users ?? old?.ForUsers ?? true,
+                HasDigest: settings.Digest ?? old?.HasDigest ?? false);
+        }
+
         using var audit = caller.Audit("quarantine.set", tenant.Id, tenant.Name)
             .Set("keepFor", View(old).KeepFor, View(now).KeepFor)
             .Set("users", old?.ForUsers ?? true, now?.ForUsers ?? true)
@@ -74,30 +84,36 @@ internal sealed class QuarantineOperations(
         }
 
         var scope = await lookup.FindScopeAsync(caller, request.Tenant, cancellationToken);
-        return scope.IsRefused ? scope.Refusal
-            : await SearchAsync(scope.Value.Id, null, request.Q, page, cancellationToken);
+        if (scope.IsRefused)
+        {
+            return scope.Refusal;
+        }
+
+        return await SearchAsync(scope.Value.Id, null, request.Q, page, cancellationToken);
     }
 
     /// <summary>Lists the entries that the user's own tenant keeps for the user.</summary>
     public Task<Outcome<Page<QuarantinedView>>> SearchOfUserAsync(
-        Caller caller, string address, string? query, PageRequest page, CancellationToken cancellationToken) =>
-        members.User(caller, caller.Role == Role.User ? Permission.ReadMailbox : Permission.ReadAccess,
-            MemberTask.Quarantine, address, cancellationToken).RunAsync<Page<QuarantinedView>>(async user =>
-                await IsHiddenAsync(caller, user, cancellationToken) ? new Page<QuarantinedView>([], null)
-                    : await SearchAsync(user.Tenant, user.Id.Mailbox, query, page, cancellationToken));
+        Caller caller, string address, string? query, PageRequest page, CancellationToken cancellationToken)
+    {
+        var permission = caller.Role == Role.User ? Permission.ReadMailbox : Permission.ReadAccess;
+        return members.User(caller, permission, MemberTask.Quarantine, address, cancellationToken)
+            .RunAsync<Page<QuarantinedView>>(async user =>
+            {
+                if (await IsHiddenAsync(caller, user, cancellationToken))
+                {
+                    return new Page<QuarantinedView>([], null);
+                }
+
+                return await SearchAsync(user.Tenant, user.Id.Mailbox, query, page, cancellationToken);
+            });
+    }
 
     /// <summary>Like <see cref="ReleaseAsync"/>, for one of the user's entries.</summary>
     public Task<Refusal?> ReleaseOfUserAsync(
         Caller caller, string address, string id, CancellationToken cancellationToken) =>
         members.User(caller, Permission.ChangeMailbox, MemberTask.Quarantine, address, cancellationToken)
-        .RunAsync(async user =>
-            !TryNumber(id, out var number) || await IsHiddenAsync(caller, user, cancellationToken)
-            || await store.FindAsync(new SpoolId(number), time.GetUtcNow(), cancellationToken) is not { } entry
-            || entry.Row.Mailbox != user.Id.Mailbox || entry.Tenant != user.Tenant ? Refusal.NotFound(Kind, id)
-            : caller.Role == Role.User && !entry.UserReleases
-                ? Refusal.Forbidden("Only an administrator can release this message.")
-            : await rows.ReleaseAsync(entry, Audit(caller, "quarantine.release", entry, user.Id)) ? null
-            : Refusal.NotFound(Kind, id));
+        .RunAsync(user => ReleaseForAsync(caller, user, id, cancellationToken));
 
     public async Task<Outcome<QuarantinedView>> ShowAsync(Caller caller, string id, CancellationToken cancellationToken)
     {
@@ -111,15 +127,7 @@ internal sealed class QuarantineOperations(
             return Refusal.NotFound(Kind, id);
         }
 
-        var readable = bodies.MayBeObject(entry.Row.Octets) ? ISealedBodies.InlineOctets : entry.Row.Octets;
-        var octets = new byte[Math.Min(readable, HeaderOctetsMax)];
-        var count = await bodies.ReadAsync(entry.Row.Body, 0, octets, cancellationToken);
-        var header = Encoding.UTF8.GetString(octets, 0, MessageHeader.Read(octets.AsMemory(0, count), true)!.BodyAt);
-        return View(entry) with
-        {
-            Header = string.Concat(header.Where(static c => c != '\r')
-                .Select(static c => char.IsControl(c) && c is not ('\n' or '\t') ? '\uFFFD' : c)).TrimEnd(),
-        };
+        return View(entry) with { Header = await ReadHeaderAsync(entry, cancellationToken) };
     }
 
     /// <summary>Delivers the message as if it were not junk.</summary>
@@ -131,6 +139,26 @@ internal sealed class QuarantineOperations(
 
     private static bool TryNumber(string text, out long number) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number);
+
+    /// <summary>Reads "time-id". The first page starts before the latest possible time.</summary>
+    private static bool TryParseAfter(string? after, out (long Received, long Id) before)
+    {
+        before = (Received: long.MaxValue, Id: 0);
+        if (after is null)
+        {
+            return true;
+        }
+
+        if (after.Split('-') is not [var received, var id])
+        {
+            return false;
+        }
+
+        return TryNumber(received, out before.Received) && TryNumber(id, out before.Id);
+    }
+
+    private static string PositionOf(QuarantineEntry entry) => string.Create(
+        CultureInfo.InvariantCulture, $"{entry.Row.Queued.ToUnixTimeMilliseconds()}-{entry.Row.Id.Value}");
 
     private static QuarantineSettings View(QuarantineRule? rule) =>
         rule is null ? new(false) : new(true, KeepForText.Write(rule.KeepFor), rule.ForUsers, rule.HasDigest);
@@ -149,8 +177,56 @@ internal sealed class QuarantineOperations(
             .Set("message", null, View(entry).Message).Set("sender", null, entry.Row.Envelope.Sender);
 
     /// <summary>Entries that are left after a quarantine was turned off are for administrators only.</summary>
-    private async Task<bool> IsHiddenAsync(Caller caller, AccountRecord user, CancellationToken cancellationToken) =>
-        caller.Role == Role.User && await store.FindRuleAsync(user.Tenant, cancellationToken) is not { ForUsers: true };
+    private async Task<bool> IsHiddenAsync(Caller caller, AccountRecord user, CancellationToken cancellationToken)
+    {
+        if (caller.Role != Role.User)
+        {
+            return false;
+        }
+
+        var rule = await store.FindRuleAsync(user.Tenant, cancellationToken);
+        return rule is not { ForUsers: true };
+    }
+
+    private async Task<Refusal?> ReleaseForAsync(
+        Caller caller, AccountRecord user, string id, CancellationToken cancellationToken)
+    {
+        if (!TryNumber(id, out var number))
+        {
+            return Refusal.NotFound(Kind, id);
+        }
+
+        if (await IsHiddenAsync(caller, user, cancellationToken))
+        {
+            return Refusal.NotFound(Kind, id);
+        }
+
+        var entry = await store.FindAsync(new SpoolId(number), time.GetUtcNow(), cancellationToken);
+        if (entry is null || entry.Row.Mailbox != user.Id.Mailbox || entry.Tenant != user.Tenant)
+        {
+            return Refusal.NotFound(Kind, id);
+        }
+
+        if (caller.Role == Role.User && !entry.UserReleases)
+        {
+            return Refusal.Forbidden("Only an administrator can release this message.");
+        }
+
+        var wasReleased = await rows.ReleaseAsync(entry, Audit(caller, "quarantine.release", entry, user.Id));
+        return wasReleased ? null : Refusal.NotFound(Kind, id);
+    }
+
+    private async Task<string> ReadHeaderAsync(QuarantineEntry entry, CancellationToken cancellationToken)
+    {
+        var readable = bodies.MayBeObject(entry.Row.Octets) ? ISealedBodies.InlineOctets : entry.Row.Octets;
+        var octets = new byte[Math.Min(readable, HeaderOctetsMax)];
+        var count = await bodies.ReadAsync(entry.Row.Body, 0, octets, cancellationToken);
+        var headerLength = MessageHeader.Read(octets.AsMemory(0, count), true)!.BodyAt;
+        var printable = Encoding.UTF8.GetString(octets, 0, headerLength)
+            .Where(static c => c != '\r')
+            .Select(static c => char.IsControl(c) && c is not ('\n' or '\t') ? '\uFFFD' : c);
+        return string.Concat(printable).TrimEnd();
+    }
 
     private async Task<Outcome<Page<QuarantinedView>>> SearchAsync(
         TenantId? tenant, MailboxId? mailbox, string? query, PageRequest page, CancellationToken cancellationToken)
@@ -166,25 +242,26 @@ internal sealed class QuarantineOperations(
             return Refusal.Invalid("The search", $"Use at most {WordsMax} words and {SearchLengthMax} characters.");
         }
 
-        var before = (Received: long.MaxValue, Id: 0L);
-        if (page.After is { } after && !(after.Split('-') is [var received, var id]
-            && TryNumber(received, out before.Received) && TryNumber(id, out before.Id)))
+        if (!TryParseAfter(page.After, out var before))
         {
             return PageRequest.InvalidAfter;
         }
 
-        return page.Of(
-            await store.SearchAsync(
-                new(tenant, words, before, page.RowsToRead) { Mailbox = mailbox }, time.GetUtcNow(), cancellationToken),
-            View,
-            static entry => string.Create(
-                CultureInfo.InvariantCulture, $"{entry.Row.Queued.ToUnixTimeMilliseconds()}-{entry.Row.Id.Value}"));
+        var entries = await store.SearchAsync(
+            new(tenant, words, before, page.RowsToRead) { Mailbox = mailbox }, time.GetUtcNow(), cancellationToken);
+        return page.Of(entries, View, PositionOf);
     }
 
-    private async Task<QuarantineEntry?> FindAsync(Caller caller, string id, CancellationToken cancellationToken) =>
-        TryNumber(id, out var number)
-        && await store.FindAsync(new SpoolId(number), time.GetUtcNow(), cancellationToken) is { } entry
-        && caller.Manages(entry.Tenant) ? entry : null;
+    private async Task<QuarantineEntry?> FindAsync(Caller caller, string id, CancellationToken cancellationToken)
+    {
+        if (!TryNumber(id, out var number))
+        {
+            return null;
+        }
+
+        var entry = await store.FindAsync(new SpoolId(number), time.GetUtcNow(), cancellationToken);
+        return entry is not null && caller.Manages(entry.Tenant) ? entry : null;
+    }
 
     private async Task<Refusal?> ChangeAsync(
         Caller caller, string id, string action, Func<QuarantineEntry, AuditEntry, Task<bool>> change,
@@ -195,7 +272,12 @@ internal sealed class QuarantineOperations(
             return denied;
         }
 
-        return await FindAsync(caller, id, cancellationToken) is { } entry
-            && await change(entry, Audit(caller, action, entry, null)) ? null : Refusal.NotFound(Kind, id);
+        if (await FindAsync(caller, id, cancellationToken) is not { } entry)
+        {
+            return Refusal.NotFound(Kind, id);
+        }
+
+        var wasChanged = await change(entry, Audit(caller, action, entry, null));
+        return wasChanged ? null : Refusal.NotFound(Kind, id);
     }
 }

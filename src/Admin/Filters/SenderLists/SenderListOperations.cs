@@ -17,8 +17,8 @@ internal sealed class SenderListOperations(
     public async Task<Outcome<Page<SenderView>>> ListAsync(
         Caller caller, SenderListName list, string? text, PageRequest page, CancellationToken cancellationToken)
     {
-        if ((caller.Require(list.IsTenant ? Permission.ReadTenant : Permission.ReadMailbox) ?? page.Fault)
-            is { } refusal)
+        var permission = list.IsTenant ? Permission.ReadTenant : Permission.ReadMailbox;
+        if ((caller.Require(permission) ?? page.Fault) is { } refusal)
         {
             return refusal;
         }
@@ -28,10 +28,10 @@ internal sealed class SenderListOperations(
             return NotFound(list);
         }
 
+        var entries = await store.ListAsync(
+            found.Owner, text?.Trim() ?? "", page.After ?? "", page.RowsToRead, cancellationToken);
         return page.Of(
-            await store.ListAsync(
-                found.Owner, text?.Trim() ?? "", page.After ?? "", page.RowsToRead, cancellationToken),
-            static entry => new SenderView(entry.Pattern, entry.Allows ? "allow" : "block", entry.Added),
+            entries, static entry => new SenderView(entry.Pattern, entry.Allows ? "allow" : "block", entry.Added),
             static entry => entry.Pattern);
     }
 
@@ -53,9 +53,10 @@ internal sealed class SenderListOperations(
         string[] patterns = [.. request.Senders.Select(static sender => SenderPattern.Normalize(sender)!).Distinct()];
         caller.Warn(await accounts.WarnOfMissingAsync(caller.Tenant, patterns, cancellationToken));
         using var audit = found.Audit($"sender.{action}").Set("senders", null, NameList.Write([.. patterns]));
+        var allows = action == "allow";
+        var change = await store.SetAsync(found.Owner, patterns, allows, time.GetUtcNow(), cancellationToken);
         return Refusal.From(
-            await store.SetAsync(found.Owner, patterns, action == "allow", time.GetUtcNow(), cancellationToken),
-            KindOf(list), list.Name,
+            change, KindOf(list), list.Name,
             $"A list has at most {SenderListStore.EntriesMax} entries. Remove some, or list whole domains.");
     }
 
@@ -81,10 +82,15 @@ internal sealed class SenderListOperations(
         return Refusal.From(await store.RemoveAsync(found.Owner, pattern, cancellationToken), "list entry", pattern);
     }
 
-    internal static Refusal Invalid(string? sender) => Refusal.Invalid(
-        "The sender",
-        $"\"{string.Concat((sender ?? "").Take(QuotedLengthMax).Select(static c => char.IsControl(c) ? '?' : c))}\" is "
-        + "not an address (ann@example.test), a domain (example.test) or the subdomains of one (*.example.test).");
+    internal static Refusal Invalid(string? sender)
+    {
+        var start = (sender ?? "").Take(QuotedLengthMax);
+        var quoted = string.Concat(start.Select(static c => char.IsControl(c) ? '?' : c));
+        return Refusal.Invalid(
+            "The sender",
+            $"\"{quoted}\" is "
+            + "not an address (ann@example.test), a domain (example.test) or the subdomains of one (*.example.test).");
+    }
 
     private static Refusal? RequireChange(Caller caller, SenderListName list) =>
         caller.Require(list.IsTenant ? Permission.ChangeTenant : Permission.ChangeMailbox);
@@ -93,24 +99,47 @@ internal sealed class SenderListOperations(
 
     private static Refusal NotFound(SenderListName list) => Refusal.NotFound(KindOf(list), list.Name);
 
-    private static Refusal? Check(SendersRequest request) =>
-        request.Action.ToLowerInvariant() is not ("allow" or "block")
-            ? Refusal.Invalid("The action", "Use allow or block.")
-        : request.Senders.Count is 0 or > SenderListStore.EntriesMax
-            ? Refusal.Invalid("The list of senders", $"Name 1 to {SenderListStore.EntriesMax} senders.")
-        : request.Senders.Where(static sender => sender is null || SenderPattern.Normalize(sender) is null)
-            .Select(Invalid).FirstOrDefault();
+    private static Refusal? Check(SendersRequest request)
+    {
+        if (request.Action.ToLowerInvariant() is not ("allow" or "block"))
+        {
+            return Refusal.Invalid("The action", "Use allow or block.");
+        }
+
+        if (request.Senders.Count is 0 or > SenderListStore.EntriesMax)
+        {
+            return Refusal.Invalid("The list of senders", $"Name 1 to {SenderListStore.EntriesMax} senders.");
+        }
+
+        foreach (var sender in request.Senders)
+        {
+            if (sender is null || SenderPattern.Normalize(sender) is null)
+            {
+                return Invalid(sender);
+            }
+        }
+
+        return null;
+    }
 
     private async Task<FoundList?> FindAsync(Caller caller, SenderListName list, CancellationToken cancellationToken)
     {
         if (list.IsTenant)
         {
-            return await lookup.FindTenantAsync(caller, list.Name, cancellationToken) is { } tenant
-                ? new(ListOwner.Of(tenant.Id), action => caller.Audit(action, tenant.Id, tenant.Name)) : null;
+            if (await lookup.FindTenantAsync(caller, list.Name, cancellationToken) is not { } tenant)
+            {
+                return null;
+            }
+
+            return new(ListOwner.Of(tenant.Id), action => caller.Audit(action, tenant.Id, tenant.Name));
         }
 
-        return await lookup.FindUserAsync(caller, list.Name, cancellationToken) is { } user
-            ? new(ListOwner.Of(user.Id.Mailbox), action => caller.Audit(action, user)) : null;
+        if (await lookup.FindUserAsync(caller, list.Name, cancellationToken) is not { } user)
+        {
+            return null;
+        }
+
+        return new(ListOwner.Of(user.Id.Mailbox), action => caller.Audit(action, user));
     }
 
     private sealed record FoundList(ListOwner Owner, Func<string, AuditScope> Audit);

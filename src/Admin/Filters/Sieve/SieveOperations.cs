@@ -19,10 +19,20 @@ internal sealed record ScriptOwner(SieveOwner Id, TenantId? Tenant, string Name,
 internal sealed class SieveOperations(
     CallerDirectory lookup, SieveScriptStore scripts, AccountDirectory accounts)
 {
-    public static Permission PermissionFor(SieveScope scope, bool changes) =>
-        scope.User is not null ? changes ? Permission.ChangeMailbox : Permission.ReadMailbox
-        : scope.Tenant is not null ? changes ? Permission.ChangeTenant : Permission.ReadTenant
-        : changes ? Permission.ChangeHost : Permission.ReadHost;
+    public static Permission PermissionFor(SieveScope scope, bool changes)
+    {
+        if (scope.User is not null)
+        {
+            return changes ? Permission.ChangeMailbox : Permission.ReadMailbox;
+        }
+
+        if (scope.Tenant is not null)
+        {
+            return changes ? Permission.ChangeTenant : Permission.ReadTenant;
+        }
+
+        return changes ? Permission.ChangeHost : Permission.ReadHost;
+    }
 
     public async Task<Outcome<ScriptOwner>> FindOwnerAsync(
         Caller caller, SieveScope scope, bool changes, CancellationToken cancellationToken)
@@ -34,37 +44,57 @@ internal sealed class SieveOperations(
 
         if (scope.User is { } address)
         {
-            return await lookup.FindUserAsync(caller, address, cancellationToken) is { } user
-                ? new ScriptOwner(SieveOwner.Of(caller.In(user)), user.Tenant, user.Address, user)
-                : Refusal.NotFound("user", address);
+            if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
+            {
+                return Refusal.NotFound("user", address);
+            }
+
+            return new ScriptOwner(SieveOwner.Of(caller.In(user)), user.Tenant, user.Address, user);
         }
 
-        return scope.Tenant is not { } name ? new ScriptOwner(SieveOwner.Host, null, "host")
-            : await lookup.FindTenantAsync(caller, name, cancellationToken) is { } tenant
-                ? new ScriptOwner(SieveOwner.Of(tenant.Id), tenant.Id, tenant.Name)
-                : Refusal.NotFound("tenant", name);
+        if (scope.Tenant is { } name)
+        {
+            if (await lookup.FindTenantAsync(caller, name, cancellationToken) is not { } tenant)
+            {
+                return Refusal.NotFound("tenant", name);
+            }
+
+            return new ScriptOwner(SieveOwner.Of(tenant.Id), tenant.Id, tenant.Name);
+        }
+
+        return new ScriptOwner(SieveOwner.Host, null, "host");
     }
 
     public async Task<Outcome<Page<SieveScriptView>>> ListAsync(
         Caller caller, SieveScope scope, CancellationToken cancellationToken)
     {
         var owner = await FindOwnerAsync(caller, scope, changes: false, cancellationToken);
-        return owner.IsRefused ? owner.Refusal : new Page<SieveScriptView>(
-            [
-                .. (await scripts.ListAsync(owner.Value.Id, cancellationToken)).Select(
-                    static script => new SieveScriptView(script.Name, script.IsActive, script.Size, script.Modified)),
-            ],
-            null);
+        if (owner.IsRefused)
+        {
+            return owner.Refusal;
+        }
+
+        var stored = await scripts.ListAsync(owner.Value.Id, cancellationToken);
+        var views = stored.Select(
+            static script => new SieveScriptView(script.Name, script.IsActive, script.Size, script.Modified));
+        return new Page<SieveScriptView>([.. views], null);
     }
 
     public async Task<Outcome<SieveTextView>> FindAsync(
         Caller caller, SieveScope scope, string name, CancellationToken cancellationToken)
     {
         var owner = await FindOwnerAsync(caller, scope, changes: false, cancellationToken);
-        return owner.IsRefused ? owner.Refusal
-            : await scripts.GetAsync(owner.Value.Id, name, cancellationToken) is { } found
-                ? new SieveTextView(name, found.IsActive, NewSieveScript.TextOf(found.Content), found.Modified)
-                : Refusal.NotFound("script", name);
+        if (owner.IsRefused)
+        {
+            return owner.Refusal;
+        }
+
+        if (await scripts.GetAsync(owner.Value.Id, name, cancellationToken) is not { } found)
+        {
+            return Refusal.NotFound("script", name);
+        }
+
+        return new SieveTextView(name, found.IsActive, NewSieveScript.TextOf(found.Content), found.Modified);
     }
 
     /// <param name="objection">Decides in the transaction whether the stored script may be replaced.</param>
@@ -72,18 +102,7 @@ internal sealed class SieveOperations(
         Caller caller, SieveScope scope, string name, NewSieveScript script,
         Func<StoredScript?, SieveOutcome?>? objection, CancellationToken cancellationToken) => ChangeAsync(
         caller, scope, "sieve.put", name,
-        async (owner, audit) =>
-        {
-            // The generated serializer writes a null array as an empty string.
-            var content = script.Bytes is [_, ..] bytes ? bytes : Encoding.UTF8.GetBytes(script.Content);
-            audit.Set("size", null, content.Length).Set("active", null, script.Activate ? true : null);
-            var outcome = script is { Unchecked: true, Activate: false }
-                ? await scripts.PutInactiveAsync(owner, name, content, cancellationToken)
-                : await scripts.PutAsync(owner, name, content, script.Activate, objection, cancellationToken);
-            caller.Warn(await accounts.WarnOfMissingAsync(
-                caller.Tenant, outcome.IsDone ? ScriptAddresses.Of(owner.Level, content) : [], cancellationToken));
-            return outcome;
-        },
+        (owner, audit) => StoreAsync(caller, owner, name, script, objection, audit, cancellationToken),
         cancellationToken);
 
     /// <param name="name">Null deactivates the active script.</param>
@@ -96,6 +115,28 @@ internal sealed class SieveOperations(
         Caller caller, SieveScope scope, string name, CancellationToken cancellationToken) => ChangeAsync(
         caller, scope, "sieve.remove", name, (owner, _) => scripts.DeleteAsync(owner, name, cancellationToken),
         cancellationToken);
+
+    private async Task<SieveOutcome> StoreAsync(
+        Caller caller, SieveOwner owner, string name, NewSieveScript script,
+        Func<StoredScript?, SieveOutcome?>? objection, AuditScope audit, CancellationToken cancellationToken)
+    {
+        // The generated serializer writes a null array as an empty string.
+        var content = script.Bytes is [_, ..] bytes ? bytes : Encoding.UTF8.GetBytes(script.Content);
+        audit.Set("size", null, content.Length).Set("active", null, script.Activate ? true : null);
+        SieveOutcome outcome;
+        if (script is { Unchecked: true, Activate: false })
+        {
+            outcome = await scripts.PutInactiveAsync(owner, name, content, cancellationToken);
+        }
+        else
+        {
+            outcome = await scripts.PutAsync(owner, name, content, script.Activate, objection, cancellationToken);
+        }
+
+        var addresses = outcome.IsDone ? ScriptAddresses.Of(owner.Level, content) : [];
+        caller.Warn(await accounts.WarnOfMissingAsync(caller.Tenant, addresses, cancellationToken));
+        return outcome;
+    }
 
     private async Task<Refusal?> ChangeAsync(
         Caller caller, SieveScope scope, string action, string? name,
@@ -110,8 +151,9 @@ internal sealed class SieveOperations(
         var owner = found.Value;
         using var audit = owner.User is { } user
             ? caller.Audit(action, user) : caller.Audit(action, owner.Tenant, owner.Name);
-        var outcome = await change(
-            owner.Id, audit.Set("script", null, name is not null && SieveScript.IsName(name) ? name : null));
+        var isValidName = name is not null && SieveScript.IsName(name);
+        audit.Set("script", null, isValidName ? name : null);
+        var outcome = await change(owner.Id, audit);
         return outcome.Status switch
         {
             SieveStatus.Done => null,
