@@ -18,22 +18,35 @@ internal sealed class MailboxOperations(
             return denied;
         }
 
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account
-            || await directory.TotalsAsync(account.Id.Mailbox, cancellationToken) is not { } totals
-            || await quotas.FindAsync(account.Id.Mailbox, cancellationToken) is not { } quota)
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
+        {
+            return Refusal.NotFound("mailbox", address);
+        }
+
+        if (await directory.TotalsAsync(account.Id.Mailbox, cancellationToken) is not { } totals)
+        {
+            return Refusal.NotFound("mailbox", address);
+        }
+
+        if (await quotas.FindAsync(account.Id.Mailbox, cancellationToken) is not { } quota)
         {
             return Refusal.NotFound("mailbox", address);
         }
 
         var shared = await quotas.ShowTenantAsync(quota, cancellationToken);
-        return new MailboxView(
+        var view = new MailboxView(
             account.Address, account.Suspended, totals.Messages, totals.Octets, totals.Oldest, totals.Newest,
             quota.Limits.Storage.Value, QuotaOperations.Percent(totals.Octets, quota.Limits))
         {
             TenantLimitOctets = shared.Limit,
             TenantOctets = shared.Limit is null ? null : shared.Octets,
-            SuspendedBy = !account.Suspended ? null
-                : (await suspensions.FindAsync(caller, address, cancellationToken)).Value?.SuspendedBy,
         };
+        if (!account.Suspended)
+        {
+            return view;
+        }
+
+        var suspension = await suspensions.FindAsync(caller, address, cancellationToken);
+        return view with { SuspendedBy = suspension.Value?.SuspendedBy };
     }
 }

@@ -3,6 +3,7 @@ using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Profiles;
 using MailCluster.Admin.Accounts.Aliases;
 using MailCluster.Admin.Operations;
+using MailCluster.Shared;
 using MailCluster.Shared.Sending;
 using MailCluster.Storage.Stores.Mailboxes;
 
@@ -17,8 +18,15 @@ internal sealed class ArchiveOperations(
 
     public Task<Outcome<ArchiveView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken).RunAsync<ArchiveView>(async tenant =>
-            (await profiles.GetAsync(tenant.Id)).Archive is { } target
-                ? new ArchiveView(target.Address, await copies.FindProblemAsync(target)) : new ArchiveView(null, null));
+        {
+            var profile = await profiles.GetAsync(tenant.Id);
+            if (profile.Archive is not { } target)
+            {
+                return new ArchiveView(null, null);
+            }
+
+            return new ArchiveView(target.Address, await copies.FindProblemAsync(target));
+        });
 
     public Task<Refusal?> SetAsync(Caller caller, string name, string address, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync(async tenant =>
@@ -28,17 +36,21 @@ internal sealed class ArchiveOperations(
                 return Refusal.Invalid(What, fault);
             }
 
-            var hosted = await directory.FindHostedAsync(domain, cancellationToken);
-            var isRemote = hosted is null || await directory.RouteAsync(hosted, tenant.Id) == RoutingReason.MxElsewhere;
+            var isRemote = await IsRemoteAsync(domain, tenant.Id, cancellationToken);
             var target = new ArchiveTarget(tenant.Id, $"{localPart}@{domain}", isRemote);
             if (await copies.FindProblemAsync(target) is not null)
             {
                 return Refusal.Invalid(What, "Use a user of this tenant, or an address at another server.");
             }
 
-            caller.Warn(target.IsRemote ? await targets.WarningAsync(caller, target.Address, cancellationToken) : null);
-            using var audit = caller.Audit("archive.set", tenant.Id, tenant.Name)
-                .Set("address", ((await profiles.GetAsync(tenant.Id)).Archive)?.Address, target.Address);
+            if (target.IsRemote)
+            {
+                caller.Warn(await targets.WarningAsync(caller, target.Address, cancellationToken));
+            }
+
+            using var audit = caller.Audit("archive.set", tenant.Id, tenant.Name);
+            var old = await profiles.GetAsync(tenant.Id);
+            audit.Set("address", old.Archive?.Address, target.Address);
             await store.SetAsync(tenant.Id, target, cancellationToken);
             return (Refusal?)null;
         });
@@ -46,9 +58,20 @@ internal sealed class ArchiveOperations(
     public Task<Refusal?> RemoveAsync(Caller caller, string name, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync(async tenant =>
         {
-            using var audit = caller.Audit("archive.remove", tenant.Id, tenant.Name)
-                .Set("address", ((await profiles.GetAsync(tenant.Id)).Archive)?.Address, null);
+            using var audit = caller.Audit("archive.remove", tenant.Id, tenant.Name);
+            var old = await profiles.GetAsync(tenant.Id);
+            audit.Set("address", old.Archive?.Address, null);
             await store.SetAsync(tenant.Id, null, cancellationToken);
             return (Refusal?)null;
         });
+
+    private async Task<bool> IsRemoteAsync(string domain, TenantId tenant, CancellationToken cancellationToken)
+    {
+        if (await directory.FindHostedAsync(domain, cancellationToken) is not { } hosted)
+        {
+            return true;
+        }
+
+        return await directory.RouteAsync(hosted, tenant) == RoutingReason.MxElsewhere;
+    }
 }

@@ -60,8 +60,18 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
     public async Task<Outcome<StoreStepView>> MoveAsync(
         Caller caller, string? to, WalkPosition position, long? rate, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
         var after = position.After;
-        var refusal = caller.Require(Permission.ChangeHost) ?? Check(after, rate) ?? to switch
+        if (Check(after, rate) is { } invalid)
+        {
+            return invalid;
+        }
+
+        var refusal = to switch
         {
             ToObjects => await RequireWritableAsync(cancellationToken),
             ToDatabase => await RequireNoPackingAsync(position, cancellationToken),
@@ -72,7 +82,11 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
             return refusal;
         }
 
-        await (after is null ? RecordAsync(caller, "store.move", to!, cancellationToken) : Task.CompletedTask);
+        if (after is null)
+        {
+            await RecordAsync(caller, "store.move", to!, cancellationToken);
+        }
+
         return await StepAsync("move", to!, position, RunAsync, cancellationToken);
 
         async Task<StoreStepView> RunAsync()
@@ -93,14 +107,27 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
     public async Task<Outcome<StoreStepView>> AuditAsync(
         Caller caller, WalkPosition position, StoreAuditRequest request, CancellationToken cancellationToken)
     {
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
         var after = position.After;
         var isListing = storage.Bucket is not null && after?.StartsWith(Listing, StringComparison.Ordinal) == true;
         var isInPacks = after?.StartsWith(InPacks, StringComparison.Ordinal) == true;
         var id = isInPacks ? after![InPacks.Length..] : after;
-        if ((caller.Require(Permission.ChangeHost) ?? Check(isListing ? null : id, request.Rate)
-            ?? (request.DeletesOrphans ? await RequireWritableAsync(cancellationToken) : null)) is { } refusal)
+        if (Check(isListing ? null : id, request.Rate) is { } invalid)
         {
-            return refusal;
+            return invalid;
+        }
+
+        if (request.DeletesOrphans)
+        {
+            var refusal = await RequireWritableAsync(cancellationToken);
+            if (refusal is not null)
+            {
+                return refusal;
+            }
         }
 
         return await StepAsync(
@@ -120,7 +147,12 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
 
             var step = ViewOf(await _walk.AuditAsync(
                 request.IsQuick, IdOf(id) ?? 0, request.Rate ?? DefaultRate, cancellationToken));
-            return step with { Next = step.Next ?? await FindPhaseAfterBodiesAsync(cancellationToken) };
+            if (step.Next is not null)
+            {
+                return step;
+            }
+
+            return step with { Next = await FindPhaseAfterBodiesAsync(cancellationToken) };
         }
     }
 
@@ -156,10 +188,20 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
     private static long? IdOf(string? after) =>
         long.TryParse(after, NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? id : null;
 
-    private static Refusal? Check(string? after, long? rate) =>
-        after is not null && IdOf(after) is null ? Refusal.Invalid("The position", "Use the \"next\" of the last step.")
-        : rate < RateMin ? Refusal.Invalid("The rate", "Use at least 64 KiB per second.")
-        : null;
+    private static Refusal? Check(string? after, long? rate)
+    {
+        if (after is not null && IdOf(after) is null)
+        {
+            return Refusal.Invalid("The position", "Use the \"next\" of the last step.");
+        }
+
+        if (rate < RateMin)
+        {
+            return Refusal.Invalid("The rate", "Use at least 64 KiB per second.");
+        }
+
+        return null;
+    }
 
     private static Refusal Unavailable(Exception failure) =>
         new(RefusalKind.Unavailable, "The store is unavailable", failure.Message);
@@ -232,7 +274,13 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
     /// <summary>Asks the nodes once, before the first step of a move.</summary>
     private async Task<Refusal?> RequireNoPackingAsync(WalkPosition position, CancellationToken cancellationToken)
     {
-        if (position.After is not null || await packs.ListPackingNodesAsync(cancellationToken) is not [_, ..] names)
+        if (position.After is not null)
+        {
+            return null;
+        }
+
+        var names = await packs.ListPackingNodesAsync(cancellationToken);
+        if (names is not [_, ..])
         {
             return null;
         }
@@ -243,11 +291,21 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
             + "Store.Objects.PackAfter, on all nodes first.");
     }
 
-    private Refusal NotWritable() => storage.Bucket is not { } bucket ? NoObjects
-        : bucket.Options.ReadOnly
-            ? Refusal.Conflict(
-                "The object store is read-only", "Store.Objects.ReadOnly or Restore.Trial is set on this node.")
-        : new(RefusalKind.Unavailable, "The object store cannot be used", bucket.State.Problem ?? "Try again.");
+    private Refusal NotWritable()
+    {
+        if (storage.Bucket is not { } bucket)
+        {
+            return NoObjects;
+        }
+
+        if (bucket.Options.ReadOnly)
+        {
+            return Refusal.Conflict(
+                "The object store is read-only", "Store.Objects.ReadOnly or Restore.Trial is set on this node.");
+        }
+
+        return new(RefusalKind.Unavailable, "The object store cannot be used", bucket.State.Problem ?? "Try again.");
+    }
 
     private async Task RecordAsync(Caller caller, string action, string target, CancellationToken cancellationToken)
     {

@@ -49,26 +49,7 @@ internal sealed class RemovedOperations(
     public Task<Outcome<RestoredView>> RestoreMessagesAsync(
         Caller caller, string address, WantedMessages wanted, CancellationToken cancellationToken) =>
         lookup.Mailbox(caller, Permission.ChangeTenant, address, cancellationToken)
-        .RunAsync<RestoredView>(async account =>
-        {
-            HashSet<string>? ids = wanted.Messages is null
-                ? null : new(wanted.Messages, StringComparer.OrdinalIgnoreCase);
-            var since = wanted.Since ?? DateTimeOffset.MinValue;
-            bool IsWanted(RemovedMessage row) => row.Removed >= since && ids?.Contains(Text(row.Body)) != false;
-            if (!caller.IsHost && await room.CheckMessagesAsync(account, IsWanted, cancellationToken) is { } full)
-            {
-                return full;
-            }
-
-            // The mailbox's owner commits the messages in several batches, so the entry is committed first.
-            using var audit = caller.Audit("mailbox.restore", account).Set("since", null, wanted.Since)
-                .Set("messages", null, wanted.Messages);
-            await auditLog.RecordAsync(audit, cancellationToken);
-            var restored = await restorer.RestoreAsync(account.Id.Mailbox, IsWanted, cancellationToken);
-            return restored == 0 && ids is not null
-                ? Refusal.NotFound("removed message", string.Join(", ", ids))
-                : new RestoredView(restored);
-        });
+        .RunAsync(account => RestoreIntoAsync(caller, account, wanted, cancellationToken));
 
     public Task<Outcome<Page<RemovedUserView>>> ListUsersAsync(
         Caller caller, string domain, CancellationToken cancellationToken) =>
@@ -87,15 +68,23 @@ internal sealed class RemovedOperations(
             return denied;
         }
 
-        if (!MailAddressText.TrySplit(address, out var localPart, out var domain, out _)
-            || await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } found)
+        if (!MailAddressText.TrySplit(address, out var localPart, out var domain, out _))
         {
             return Refusal.NotFound("removed user", address);
         }
 
-        if (!caller.IsHost && await room.CheckUserAsync(localPart, found, cancellationToken) is { } full)
+        if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } found)
         {
-            return full;
+            return Refusal.NotFound("removed user", address);
+        }
+
+        if (!caller.IsHost)
+        {
+            var full = await room.CheckUserAsync(localPart, found, cancellationToken);
+            if (full is not null)
+            {
+                return full;
+            }
         }
 
         using var audit = caller.Audit("user.restore", found.Tenant, address).Set("address", null, address);
@@ -110,4 +99,33 @@ internal sealed class RemovedOperations(
     }
 
     private static string Text(BodyId body) => body.Value.ToString("X", CultureInfo.InvariantCulture);
+
+    private async Task<Outcome<RestoredView>> RestoreIntoAsync(
+        Caller caller, AccountRecord account, WantedMessages wanted, CancellationToken cancellationToken)
+    {
+        HashSet<string>? ids = wanted.Messages is null ? null : new(wanted.Messages, StringComparer.OrdinalIgnoreCase);
+        var since = wanted.Since ?? DateTimeOffset.MinValue;
+        if (!caller.IsHost)
+        {
+            var full = await room.CheckMessagesAsync(account, IsWanted, cancellationToken);
+            if (full is not null)
+            {
+                return full;
+            }
+        }
+
+        // The mailbox's owner commits the messages in several batches, so the entry is committed first.
+        using var audit = caller.Audit("mailbox.restore", account).Set("since", null, wanted.Since)
+            .Set("messages", null, wanted.Messages);
+        await auditLog.RecordAsync(audit, cancellationToken);
+        var restored = await restorer.RestoreAsync(account.Id.Mailbox, IsWanted, cancellationToken);
+        if (restored == 0 && ids is not null)
+        {
+            return Refusal.NotFound("removed message", string.Join(", ", ids));
+        }
+
+        return new RestoredView(restored);
+
+        bool IsWanted(RemovedMessage row) => row.Removed >= since && (ids is null || ids.Contains(Text(row.Body)));
+    }
 }
