@@ -38,16 +38,23 @@ internal sealed class ExportOperations(
             return refusal;
         }
 
-        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user
-            || await store.Directory.FindTenantAsync(user.Tenant, cancellationToken) is not { } tenant)
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } user)
         {
             return Refusal.NotFound("mailbox", address);
         }
 
+        if (await store.Directory.FindTenantAsync(user.Tenant, cancellationToken) is not { } tenant)
+        {
+            return Refusal.NotFound("mailbox", address);
+        }
+
+        var octets = await store.Quotas.UsedOctetsAsync(user.Id.Mailbox, cancellationToken);
         var plan = new ExportPlan(
             tenant, [new(user.Domain, user.Tenant, user.DomainName)], user, FormatOf(request),
-            request.Passwords == true, await store.Quotas.UsedOctetsAsync(user.Id.Mailbox, cancellationToken),
-            passphrase) { KnownUpTo = request.KnownUpTo ?? 0 };
+            request.Passwords == true, octets, passphrase)
+        {
+            KnownUpTo = request.KnownUpTo ?? 0,
+        };
         using var audit = caller.Audit("mailbox.export", user);
         return await StartAsync(caller, plan, audit, cancellationToken);
     }
@@ -55,14 +62,14 @@ internal sealed class ExportOperations(
     public Task<Outcome<MailExport>> OfTenantAsync(
         Caller caller, string name, ExportRequest request, string? passphrase, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken)
-        .Validate(() => request.KnownUpTo is null ? Check(caller, request, passphrase)
-            : Refusal.Invalid("\"knownUpTo\"", "Use it for one mailbox, because each numbers its own messages."))
+        .Validate(() => CheckForTenant(caller, request, passphrase))
         .RunAsync<MailExport>(async tenant =>
         {
+            var domains = await exports.ListDomainsAsync(tenant.Id, cancellationToken);
+            var octets = await store.Quotas.UsedByTenantAsync(tenant.Id, cancellationToken);
             var plan = new ExportPlan(
-                new(tenant.Id, tenant.Name), await exports.ListDomainsAsync(tenant.Id, cancellationToken), null,
-                FormatOf(request), request.Passwords == true,
-                await store.Quotas.UsedByTenantAsync(tenant.Id, cancellationToken), passphrase);
+                new(tenant.Id, tenant.Name), domains, null, FormatOf(request), request.Passwords == true, octets,
+                passphrase);
             using var audit = caller.Audit("tenant.export", tenant.Id, tenant.Name);
             return await StartAsync(caller, plan, audit, cancellationToken);
         });
@@ -70,14 +77,34 @@ internal sealed class ExportOperations(
     private static string FormatOf(ExportRequest request) =>
         request.Format?.ToLowerInvariant() ?? ExportSummary.Maildir;
 
-    /// <summary>A hash can be cracked, and the password may be used elsewhere, so only the host gets hashes.</summary>
-    private static Refusal? Check(Caller caller, ExportRequest request, string? passphrase) =>
-        FormatOf(request) is not (ExportSummary.Maildir or ExportSummary.Mbox)
-            ? Refusal.Invalid("\"format\"", "Use maildir or mbox.")
-        : passphrase is not null && !ExportKey.IsValid(passphrase) ? Refusal.Invalid(
-            "The passphrase",
-            $"Use {ExportKey.PassphraseLengthMin} to {ExportKey.PassphraseLengthMax} characters on one line.")
-        : request.Passwords == true || passphrase is not null ? caller.Require(Permission.ChangeHost) : null;
+    private static Refusal? CheckForTenant(Caller caller, ExportRequest request, string? passphrase)
+    {
+        if (request.KnownUpTo is not null)
+        {
+            return Refusal.Invalid("\"knownUpTo\"", "Use it for one mailbox, because each numbers its own messages.");
+        }
+
+        return Check(caller, request, passphrase);
+    }
+
+    private static Refusal? Check(Caller caller, ExportRequest request, string? passphrase)
+    {
+        if (FormatOf(request) is not (ExportSummary.Maildir or ExportSummary.Mbox))
+        {
+            return Refusal.Invalid("\"format\"", "Use maildir or mbox.");
+        }
+
+        if (passphrase is not null && !ExportKey.IsValid(passphrase))
+        {
+            return Refusal.Invalid(
+                "The passphrase",
+                $"Use {ExportKey.PassphraseLengthMin} to {ExportKey.PassphraseLengthMax} characters on one line.");
+        }
+
+        // A hash can be cracked, and the password may be used elsewhere, so only the host gets hashes.
+        var revealsSecrets = request.Passwords == true || passphrase is not null;
+        return revealsSecrets ? caller.Require(Permission.ChangeHost) : null;
+    }
 
     private async Task<ExportPreview> PreviewAsync(
         TenantId tenant, AccountId? user, CancellationToken cancellationToken)
@@ -89,12 +116,22 @@ internal sealed class ExportOperations(
             ExportContents.LeftOut(user is null));
     }
 
+    private async Task<Refusal?> RequireUnlockedAsync(
+        Caller caller, ExportPlan plan, CancellationToken cancellationToken)
+    {
+        if (plan.User is { } user)
+        {
+            return caller.RequireUnlocked(user);
+        }
+
+        var locked = await locks.FindLockedUserAsync(plan.Tenant.Id, cancellationToken);
+        return caller.RequireUnlocked(locked);
+    }
+
     private async Task<Outcome<MailExport>> StartAsync(
         Caller caller, ExportPlan plan, AuditScope audit, CancellationToken cancellationToken)
     {
-        var locked = plan.User is not { } user ? await locks.FindLockedUserAsync(plan.Tenant.Id, cancellationToken)
-            : user.IsLocked ? user.Address : null;
-        if (caller.RequireUnlocked(locked) is { } refusal)
+        if (await RequireUnlockedAsync(caller, plan, cancellationToken) is { } refusal)
         {
             return refusal;
         }

@@ -36,15 +36,12 @@ internal sealed class PassOperations(
             }
 
             var subscribed = all.Subscribed.ToHashSet(StringComparer.Ordinal);
-            return new PassFolders(
-                [.. all.Folders.Select(row => new PassFolder(
-                    row.Id.Value, row.Name, row.SpecialUse, row.UidValidity.Value, row.UidNext.Value,
-                    subscribed.Contains(row.Name), row.RecentFrom.Value == 0, row.Counts!.Messages,
-                    row.Counts.Octets))],
-                IsMoveFinished(user),
-                IsMoveFinished(user)
-                    || !(await moveStore.FilterActiveAsync([user.Id.Value], cancellationToken)).IsEmpty,
-                user.Allows(MailboxAction.Overwrite));
+            var views = all.Folders.Select(row => new PassFolder(
+                row.Id.Value, row.Name, row.SpecialUse, row.UidValidity.Value, row.UidNext.Value,
+                subscribed.Contains(row.Name), IsUnopened: row.RecentFrom.Value == 0, row.Counts!.Messages,
+                row.Counts.Octets));
+            var isInUse = await IsInUseAsync(user, cancellationToken);
+            return new PassFolders([.. views], IsMoveFinished(user), isInUse, user.Allows(MailboxAction.Overwrite));
         });
 
     public Task<Outcome<MarkPage>> ListMarksAsync(
@@ -103,8 +100,7 @@ internal sealed class PassOperations(
         Caller caller, string address, SourceUids uids, CancellationToken cancellationToken) =>
         lookup.Mailbox(caller, Permission.ChangeHost, address, cancellationToken).RunAsync<UidResult>(async user =>
         {
-            if (uids.UidValidity == 0 || uids.UidNext > ForeignUid.Most || uids.Numbers?.Count != uids.Uids?.Count
-                || uids.Uids?.Any(static uid => uid is 0 or >= ForeignUid.OwnFrom) == true)
+            if (!IsValid(uids))
             {
                 return Refusal.Invalid("The list of UIDs", "A value is out of range, or a message has no UID.");
             }
@@ -127,9 +123,7 @@ internal sealed class PassOperations(
         Caller caller, string address, PassCorrections corrections, CancellationToken cancellationToken) =>
         lookup.Mailbox(caller, Permission.ChangeHost, address, cancellationToken).RunAsync<PassResult>(async user =>
         {
-            if (corrections.Messages.Count > ChangesMax
-                || corrections.Messages.Any(static each => each.UniqueId is { } id && !ForeignUniqueId.IsValid(id))
-                || (corrections.SpecialUse is { } use && !SpecialUses.All.Contains(use)))
+            if (!IsValid(corrections))
             {
                 return Refusal.Invalid("The list of corrections", "It is too long, or a value is not valid.");
             }
@@ -168,21 +162,73 @@ internal sealed class PassOperations(
             changes.Renames?.Count, changes.Subscriptions?.Count, changes.Flags?.Count, moves.Count,
             changes.Deletions?.Count, changes.DeletedFolders?.Count, changes.Marks?.Count, changes.Metadata?.Count,
         ];
+        if (counts.Any(static count => count > ChangesMax))
+        {
+            return $"Send at most {ChangesMax} changes of each kind.";
+        }
+
         var names = (changes.Renames ?? []).Select(static rename => rename.Name)
             .Concat((changes.Subscriptions ?? []).Select(static subscription => subscription.Name));
+        if (!names.All(FolderName.IsValid))
+        {
+            return "A folder name is not valid.";
+        }
+
         var flags = (changes.Flags ?? []).Concat(moves.Select(static move => move.Message));
+        if (!flags.All(IsValid))
+        {
+            return "A flag or keyword is not valid.";
+        }
+
         var keys = (changes.Marks ?? []).Concat(moves.Select(static move => move.Mark))
             .Concat((changes.Deletions ?? []).Select(static deletion => new ChangedMark(deletion.Key)));
-        return counts.Any(static count => count > ChangesMax) ? $"Send at most {ChangesMax} changes of each kind."
-            : !names.All(FolderName.IsValid) ? "A folder name is not valid."
-            : !flags.All(static set =>
-                UploadHeaders.TryReadFlags(set.Flags, out _) && set.Keywords.All(UploadHeaders.IsKeyword))
-                ? "A flag or keyword is not valid."
-            : !keys.All(static mark => UploadHeaders.IsKey(mark.Key) && UploadHeaders.IsKey(mark.FormerKey ?? mark.Key)
-                && UploadHeaders.IsNote(mark.Note)) ? "A key or note is not valid."
-            : moves.Any(static move => move.Mark.FormerKey is null || move.Uid > ForeignUid.Most
-                || (move.UniqueId is not null && !ForeignUniqueId.IsValid(move.UniqueId)))
-                ? "A move has no former key, or its UID or unique-id is not valid."
-            : null;
+        if (!keys.All(IsValid))
+        {
+            return "A key or note is not valid.";
+        }
+
+        if (!moves.All(IsValid))
+        {
+            return "A move has no former key, or its UID or unique-id is not valid.";
+        }
+
+        return null;
+    }
+
+    private static bool IsValid(ChangedFlags set) =>
+        UploadHeaders.TryReadFlags(set.Flags, out _) && set.Keywords.All(UploadHeaders.IsKeyword);
+
+    private static bool IsValid(ChangedMark mark) =>
+        UploadHeaders.IsKey(mark.Key)
+        && UploadHeaders.IsKey(mark.FormerKey ?? mark.Key)
+        && UploadHeaders.IsNote(mark.Note);
+
+    private static bool IsValid(MovedMessage move) =>
+        move.Mark.FormerKey is not null && move.Uid <= ForeignUid.Most && IsAbsentOrValid(move.UniqueId);
+
+    private static bool IsValid(SourceUids uids)
+    {
+        var isFolderInRange = uids.UidValidity != 0 && uids.UidNext <= ForeignUid.Most;
+        var hasUidForEachMessage = uids.Numbers?.Count == uids.Uids?.Count;
+        var areUidsInRange = (uids.Uids ?? []).All(static uid => uid is > 0 and < ForeignUid.OwnFrom);
+        return isFolderInRange && hasUidForEachMessage && areUidsInRange;
+    }
+
+    private static bool IsValid(PassCorrections corrections) =>
+        corrections.Messages.Count <= ChangesMax
+        && corrections.Messages.All(static each => IsAbsentOrValid(each.UniqueId))
+        && (corrections.SpecialUse is null || SpecialUses.All.Contains(corrections.SpecialUse));
+
+    private static bool IsAbsentOrValid(string? uniqueId) => uniqueId is null || ForeignUniqueId.IsValid(uniqueId);
+
+    private async Task<bool> IsInUseAsync(AccountRecord user, CancellationToken cancellationToken)
+    {
+        if (IsMoveFinished(user))
+        {
+            return true;
+        }
+
+        var active = await moveStore.FilterActiveAsync([user.Id.Value], cancellationToken);
+        return !active.IsEmpty;
     }
 }

@@ -35,24 +35,16 @@ internal sealed class InventoryOperations(
                 return Refusal.NotFound("mailbox", address);
             }
 
-            var (subscribed, owner) = (all.Subscribed.ToHashSet(), SieveOwner.Of(user.Id.Mailbox));
-            List<InventoryScript> found = [];
-            foreach (var listed in await scripts.ListAsync(owner, cancel))
-            {
-                if (await scripts.GetAsync(owner, listed.Name, cancel) is { } script)
-                {
-                    found.Add(new(script.Name, MessageDigester.OfValue(script.Content), script.IsActive));
-                }
-            }
-
-            return new InventoryView(
-                !(await moves.FilterActiveAsync([user.Id.Value], cancel)).IsEmpty,
-                [.. all.Folders.Select(row => new InventoryFolderView(
-                    row.Id.Value, row.Name, row.SpecialUse, row.UidValidity.Value, subscribed.Contains(row.Name),
-                    row.UidNext.Value))],
-                found,
-                [.. (await inventories.ListMetadataAsync(user.Id.Mailbox, cancel)).Select(static entry =>
-                    new InventoryMetadata(entry.Folder, entry.Name, MessageDigester.OfValue(entry.Value)))]);
+            var subscribed = all.Subscribed.ToHashSet();
+            var folders = all.Folders.Select(row => new InventoryFolderView(
+                row.Id.Value, row.Name, row.SpecialUse, row.UidValidity.Value, subscribed.Contains(row.Name),
+                row.UidNext.Value));
+            var foundScripts = await ListScriptsAsync(SieveOwner.Of(user.Id.Mailbox), cancel);
+            var active = await moves.FilterActiveAsync([user.Id.Value], cancel);
+            var entries = await inventories.ListMetadataAsync(user.Id.Mailbox, cancel);
+            var metadata = entries.Select(static entry =>
+                new InventoryMetadata(entry.Folder, entry.Name, MessageDigester.OfValue(entry.Value)));
+            return new InventoryView(HasLoggedIn: !active.IsEmpty, [.. folders], foundScripts, [.. metadata]);
         });
 
     public Task<Outcome<InventoryPage>> ListMessagesAsync(
@@ -75,36 +67,70 @@ internal sealed class InventoryOperations(
             }
 
             using var share = new BulkReads(user.Tenant);
-            var (since, results) = (time.GetTimestamp(), new List<DigestResult>());
-            var messages = (await inventories.FindAsync(user.Id.Mailbox, [.. request.Numbers], cancel))
-                .ToDictionary(static message => message.Number.Value);
-            var buffer = new byte[request.Content ? BodyLayout.ChunkOctets : BeginningOctets];
-            foreach (var numbers in request.Numbers.Chunk(MessagesPerRead).TakeWhile(_ => HasTime()))
-            {
-                var beginnings = await ReadBeginningsAsync(
-                    [.. numbers.Where(messages.ContainsKey).Select(number => messages[number])], cancel);
-                foreach (var number in numbers.TakeWhile(_ => HasTime()))
-                {
-                    results.Add(!messages.TryGetValue(number, out var message) ? new(null, IsLost: false)
-                        : await ReadAsync(
-                            message, beginnings.GetValueOrDefault(number), request.Content, buffer, cancel));
-                }
-            }
-
-            return new DigestResults(results);
-
-            bool HasTime() => results.Count == 0 || time.GetElapsedTime(since) < DigestTime;
+            return await DigestInTimeAsync(user.Id.Mailbox, request, cancel);
         });
 
-    private static InventoryMessageView ViewOf(InventoryRow row) => new(
-        row.Message.Number.Value, row.Folder, row.Message.Uid.Value,
-        Invariant($"{row.Message.Body.Value:x}.{row.Message.WireOctets:x}.{row.Message.InternalDate:x}"),
-        [
-            .. SystemFlags.Where(flag => (row.Message.Flags & flag) != 0).Select(static flag => $"\\{flag}"),
-            .. row.Keywords,
-        ],
-        row.IsChanged, DateTimeOffset.FromUnixTimeMilliseconds(row.Message.InternalDate).ToUnixTimeSeconds(),
-        row.Folder == FolderId.Inbox.Value ? row.ForeignUniqueId ?? Invariant($"{row.Message.Number.Value}") : null);
+    private static InventoryMessageView ViewOf(InventoryRow row)
+    {
+        var message = row.Message;
+        var systemFlags = SystemFlags.Where(flag => (message.Flags & flag) != 0).Select(static flag => $"\\{flag}");
+        string? uniqueId = null;
+        if (row.Folder == FolderId.Inbox.Value)
+        {
+            uniqueId = row.ForeignUniqueId ?? Invariant($"{message.Number.Value}");
+        }
+
+        return new(
+            message.Number.Value, row.Folder, message.Uid.Value,
+            Invariant($"{message.Body.Value:x}.{message.WireOctets:x}.{message.InternalDate:x}"),
+            [.. systemFlags, .. row.Keywords], row.IsChanged,
+            DateTimeOffset.FromUnixTimeMilliseconds(message.InternalDate).ToUnixTimeSeconds(), uniqueId);
+    }
+
+    private async Task<List<InventoryScript>> ListScriptsAsync(SieveOwner owner, CancellationToken cancel)
+    {
+        List<InventoryScript> found = [];
+        foreach (var listed in await scripts.ListAsync(owner, cancel))
+        {
+            if (await scripts.GetAsync(owner, listed.Name, cancel) is { } script)
+            {
+                found.Add(new(script.Name, MessageDigester.OfValue(script.Content), script.IsActive));
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>Digests the first message, and further ones until <see cref="DigestTime"/> has passed.</summary>
+    private async Task<DigestResults> DigestInTimeAsync(
+        MailboxId mailbox, DigestRequest request, CancellationToken cancel)
+    {
+        var since = time.GetTimestamp();
+        var results = new List<DigestResult>();
+        var found = await inventories.FindAsync(mailbox, [.. request.Numbers], cancel);
+        var messages = found.ToDictionary(static message => message.Number.Value);
+        var buffer = new byte[request.Content ? BodyLayout.ChunkOctets : BeginningOctets];
+        foreach (var numbers in request.Numbers.Chunk(MessagesPerRead).TakeWhile(_ => HasTime()))
+        {
+            var beginnings = await ReadBeginningsAsync(
+                [.. numbers.Where(messages.ContainsKey).Select(number => messages[number])], cancel);
+            foreach (var number in numbers.TakeWhile(_ => HasTime()))
+            {
+                if (!messages.TryGetValue(number, out var message))
+                {
+                    results.Add(new(null, IsLost: false));
+                    continue;
+                }
+
+                var beginning = beginnings.GetValueOrDefault(number);
+                results.Add(await ReadAsync(message, beginning, request.Content, buffer, cancel));
+            }
+        }
+
+        return new DigestResults(results);
+
+        bool HasTime() => results.Count == 0 || time.GetElapsedTime(since) < DigestTime;
+    }
 
     /// <summary>Reads ahead in one round trip. Messages that are left out of the result are read one by one.</summary>
     private async Task<Dictionary<long, ReadOnlyMemory<byte>>> ReadBeginningsAsync(
@@ -112,14 +138,21 @@ internal sealed class InventoryOperations(
     {
         var wanted = Array.ConvertAll(
             messages, static each => new BodyBeginning(each.Body, (int)Math.Min(each.Octets, BeginningOctets)));
-        Memory<byte> rest = new byte[wanted.Sum(static each => each.Octets)];
         Dictionary<long, ReadOnlyMemory<byte>> found = [];
+        if (wanted.Length == 0)
+        {
+            return found;
+        }
+
+        Memory<byte> rest = new byte[wanted.Sum(static each => each.Octets)];
         try
         {
-            var count = wanted.Length == 0 ? 0 : await store.Bodies.ReadBeginningsAsync(wanted, rest, cancel);
-            for (var index = 0; index < count; rest = rest[wanted[index++].Octets..])
+            var count = await store.Bodies.ReadBeginningsAsync(wanted, rest, cancel);
+            for (var index = 0; index < count; index++)
             {
-                found[messages[index].Number.Value] = rest[..wanted[index].Octets];
+                var length = wanted[index].Octets;
+                found[messages[index].Number.Value] = rest[..length];
+                rest = rest[length..];
             }
         }
         catch (StoreUnavailableException failure) when (failure.IsBodyLost())
@@ -138,7 +171,8 @@ internal sealed class InventoryOperations(
         digester.Add(beginning.Span);
         try
         {
-            for (long done = beginning.Length; done < message.Octets && (withContent || !digester.HasHeader);)
+            long done = beginning.Length;
+            while (done < message.Octets && (withContent || !digester.HasHeader))
             {
                 var count = await store.Bodies.ReadAsync(message.Body, done, buffer, cancel);
                 if (count == 0)

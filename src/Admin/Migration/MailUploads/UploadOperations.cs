@@ -52,8 +52,11 @@ internal sealed class UploadOperations(
 
         // No stored key has a control character, and PostgreSQL rejects text with NUL.
         string[] keys = [.. asked.Keys.Where(static key => !key.Any(char.IsControl))];
-        return await lookup.FindUserAsync(caller, address, cancellationToken) is { } account
-            ? new MessageKeys(await upload.FindKnownAsync(account.Id.Mailbox, keys, cancellationToken))
-            : Refusal.NotFound("mailbox", address);
+        if (await lookup.FindUserAsync(caller, address, cancellationToken) is not { } account)
+        {
+            return Refusal.NotFound("mailbox", address);
+        }
+
+        return new MessageKeys(await upload.FindKnownAsync(account.Id.Mailbox, keys, cancellationToken));
     }
 }

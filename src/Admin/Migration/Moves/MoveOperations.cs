@@ -23,36 +23,31 @@ internal sealed class MoveOperations(
             // The queue is read first, so that a message that is delivered meanwhile is counted at least once.
             var queued = await moves.CountQueuedAsync(user.Id.Mailbox, cancel);
             var folders = await store.Folders.ListAsync(user.Id.Mailbox, withCounts: true, cancel);
-            return new MoveView(
-                user.Address, MoveNames.Of(user.Move), queued,
-                [
-                    .. (folders?.Folders ?? []).Select(static row => new MovedFolderView(
-                        row.Name, row.SpecialUse, row.UidValidity.Value, row.Counts?.Messages ?? 0,
-                        row.Counts?.Octets ?? 0, (long)row.HighestModSeq.Value)),
-                ]);
+            var views = (folders?.Folders ?? []).Select(static row => new MovedFolderView(
+                row.Name, row.SpecialUse, row.UidValidity.Value, row.Counts?.Messages ?? 0, row.Counts?.Octets ?? 0,
+                (long)row.HighestModSeq.Value));
+            return new MoveView(user.Address, MoveNames.Of(user.Move), queued, [.. views]);
         });
 
     public async Task<Outcome<MoveChangeView>> SetAsync(Caller caller, MoveRequest request, CancellationToken cancel)
     {
         var states = Array.FindAll(Enum.GetValues<MoveState>(), each => MoveNames.Of(each) == request.State);
-        var found = caller.Require(Permission.ChangeHost) ?? Check(request, states)
-            ?? await lookup.FindUsersAsync(caller, request.Users, cancel);
+        if ((caller.Require(Permission.ChangeHost) ?? Check(request, states)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var found = await lookup.FindUsersAsync(caller, request.Users, cancel);
         if (found.IsRefused)
         {
             return found.Refusal;
         }
 
-        var (state, accepted, skipped) = (states[0], new List<AccountRecord>(), new List<UnchangedUser>());
+        var state = states[0];
         var active = await moves.FilterActiveAsync([.. found.Value.Select(static user => user.Id.Value)], cancel);
-        var unrelayed = new HashSet<string>();
-        foreach (var name in found.Value.Select(static user => user.DomainName).Distinct())
-        {
-            if (await store.Directory.FindDomainAsync(name, cancel) is not { Relay: not null })
-            {
-                unrelayed.Add(name);
-            }
-        }
-
+        var unrelayed = await FindUnrelayedDomainsAsync(found.Value, cancel);
+        var accepted = new List<AccountRecord>();
+        var skipped = new List<UnchangedUser>();
         foreach (var user in found.Value)
         {
             var worksHere = user.Move == MoveState.Finished
@@ -68,9 +63,12 @@ internal sealed class MoveOperations(
         }
 
         await ChangeAsync(caller, accepted.FindAll(user => user.Move != state), state, cancel);
-        foreach (var name in unrelayed.Where(name => state == MoveState.Moving && accepted.Count > 0))
+        if (state == MoveState.Moving && accepted.Count > 0)
         {
-            caller.Warn($"{name} has no relay host, so mail for its moving users waits here, for at most 5 days.");
+            foreach (var name in unrelayed)
+            {
+                caller.Warn($"{name} has no relay host, so mail for its moving users waits here, for at most 5 days.");
+            }
         }
 
         return new MoveChangeView(accepted.ConvertAll(static user => user.Address), skipped);
@@ -87,10 +85,34 @@ internal sealed class MoveOperations(
         _ => null,
     };
 
-    private static Refusal? Check(MoveRequest request, MoveState[] states) =>
-        states.Length != 1 ? Refusal.Invalid("The state", "Use moving, held, finished, away or none.")
-        : request.Users.Count > UsersMax ? Refusal.Invalid("The list of users", $"Send at most {UsersMax} at a time.")
-        : null;
+    private static Refusal? Check(MoveRequest request, MoveState[] states)
+    {
+        if (states.Length != 1)
+        {
+            return Refusal.Invalid("The state", "Use moving, held, finished, away or none.");
+        }
+
+        if (request.Users.Count > UsersMax)
+        {
+            return Refusal.Invalid("The list of users", $"Send at most {UsersMax} at a time.");
+        }
+
+        return null;
+    }
+
+    private async Task<HashSet<string>> FindUnrelayedDomainsAsync(AccountRecord[] users, CancellationToken cancel)
+    {
+        var unrelayed = new HashSet<string>();
+        foreach (var name in users.Select(static user => user.DomainName).Distinct())
+        {
+            if (await store.Directory.FindDomainAsync(name, cancel) is not { Relay: not null })
+            {
+                unrelayed.Add(name);
+            }
+        }
+
+        return unrelayed;
+    }
 
     private async Task ChangeAsync(Caller caller, List<AccountRecord> users, MoveState state, CancellationToken cancel)
     {

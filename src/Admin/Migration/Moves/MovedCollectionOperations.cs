@@ -17,14 +17,18 @@ internal sealed class MovedCollectionOperations(
     CallerDirectory lookup, ICollectionStore store, CollectionChanges changes, MovedSettingStore moved,
     AuditLog auditLog)
 {
+    private const int DigestBytes = 15;
+
     public Task<Outcome<MovedCollections>> ListAsync(Caller caller, string address, CancellationToken cancel) =>
         lookup.User(caller, Permission.ChangeHost, address, cancel).RunAsync<MovedCollections>(async user =>
         {
             using var share = new BulkReads(user.Tenant);
-            var (all, listed) = (await store.ListAsync(user.Id.Mailbox, cancel), new List<MovedCollection>());
+            var all = await store.ListAsync(user.Id.Mailbox, cancel);
+            var listed = new List<MovedCollection>();
             foreach (var each in all)
             {
-                var items = store.ReadAsync(each, await store.ListItemsAsync(each, default, cancel), cancel)
+                var stored = await store.ListItemsAsync(each, default, cancel);
+                var items = store.ReadAsync(each, stored, cancel)
                     .Select(static item => new MovedItem(item.Name, SizeOf(item), DigestOf(item)));
                 listed.Add(new(each.Kind, each.Name, new(each.Properties), await items.ToListAsync(cancel)));
             }
@@ -45,12 +49,10 @@ internal sealed class MovedCollectionOperations(
 
             using var audit = caller.Audit("collection.export", user).Set("name", null, collection.Name);
             await auditLog.RecordAsync(audit, cancel);
-            var octets = 0L;
-            var items = (await store.FindItemsAsync(collection, selection.Items, cancel))
-                .TakeWhile(item => (octets += item.Octets) - item.Octets <= ItemSelection.OctetsMax).ToList();
-            return new MovedItems(await store.ReadAsync(collection, items, cancel).Select(static item =>
-                new SavedItem(item.Name, item.Index, item.ScheduleTag is not null, new(item.Properties), item.Data!))
-                .ToListAsync(cancel));
+            var found = await store.FindItemsAsync(collection, selection.Items, cancel);
+            var items = store.ReadAsync(collection, TakeOneAnswer(found), cancel).Select(static item =>
+                new SavedItem(item.Name, item.Index, item.ScheduleTag is not null, new(item.Properties), item.Data!));
+            return new MovedItems(await items.ToListAsync(cancel));
         });
 
     public Task<Refusal?> ChangeAsync(
@@ -63,15 +65,15 @@ internal sealed class MovedCollectionOperations(
             }
 
             var found = await FindAsync(user, change.Kind, change.Name, cancel);
-            if (found is null && change is not { Properties: not null, Delete: null, Put: null, Drop: false })
+            var mayCreate = change is { Properties: not null, Delete: null, Put: null, Drop: false };
+            if (found is null && !mayCreate)
             {
                 return Refusal.NotFound("collection", change.Name);
             }
 
             using var audit = caller.Audit("collection.move", user).Set("name", null, change.Name);
             await auditLog.RecordAsync(audit, cancel);
-            ImmutableArray<CollectionWrite> writes = found is not null ? [.. WritesOf(change, found)]
-                : [new CollectionWrite.Create(change.Kind, change.Name, change.Properties!.ToImmutableDictionary())];
+            ImmutableArray<CollectionWrite> writes = [.. WritesOf(change, found)];
             var result = await changes.ApplyAsync(
                 user.Id.Mailbox, new CollectionChange(writes) { IgnoresQuota = true });
             if (result.IsDone && found is not null && change.Properties is not null)
@@ -82,8 +84,35 @@ internal sealed class MovedCollectionOperations(
             return result.ToRefusal();
         });
 
-    private static IEnumerable<CollectionWrite> WritesOf(MovedCollectionChange change, Collection collection)
+    /// <summary>The item that exceeds the size of an answer is still included, as the last one.</summary>
+    private static List<CollectionItem> TakeOneAnswer(ImmutableArray<CollectionItem> items)
     {
+        var taken = new List<CollectionItem>();
+        var octets = 0L;
+        foreach (var item in items)
+        {
+            if (octets > ItemSelection.OctetsMax)
+            {
+                break;
+            }
+
+            taken.Add(item);
+            octets += item.Octets;
+        }
+
+        return taken;
+    }
+
+    /// <param name="collection">Null if the collection does not exist yet.</param>
+    private static IEnumerable<CollectionWrite> WritesOf(MovedCollectionChange change, Collection? collection)
+    {
+        if (collection is null)
+        {
+            var properties = change.Properties!.ToImmutableDictionary();
+            yield return new CollectionWrite.Create(change.Kind, change.Name, properties);
+            yield break;
+        }
+
         foreach (var name in change.Delete ?? [])
         {
             yield return new CollectionWrite.Delete(collection.Id, name);
@@ -112,17 +141,33 @@ internal sealed class MovedCollectionOperations(
         }
     }
 
-    private static Refusal? Check(IReadOnlyList<string> names) =>
-        names.Count <= ItemSelection.CountMax && names.All(CollectionPlan.IsValidName) ? null
-        : Refusal.Invalid("The list of items", $"Send at most {ItemSelection.CountMax}, with valid names.");
+    private static Refusal? Check(IReadOnlyList<string> names)
+    {
+        if (names.Count > ItemSelection.CountMax || !names.All(CollectionPlan.IsValidName))
+        {
+            return Refusal.Invalid("The list of items", $"Send at most {ItemSelection.CountMax}, with valid names.");
+        }
 
-    private static Refusal? Check(MovedCollectionChange change) =>
-        (change.Name.Length > 0 && !CollectionPlan.IsValidName(change.Name))
-        || change.Properties?.ContainsValue(null!) == true
-        || (change.Put ?? []).Any(static item => item.Properties.ContainsValue(null!)
-            || !CollectionPlan.IsValidUid(item.Index.Uid) || !CollectionPlan.IsValidUid(item.Index.Component))
-            ? Refusal.Invalid("The request", "A property is null, or a name or UID is not valid.")
-            : Check([.. change.Delete ?? [], .. (change.Put ?? []).Select(static item => item.Name)]);
+        return null;
+    }
+
+    private static Refusal? Check(MovedCollectionChange change)
+    {
+        var put = change.Put ?? [];
+        var hasValidName = change.Name.Length == 0 || CollectionPlan.IsValidName(change.Name);
+        var hasNullProperty = change.Properties?.ContainsValue(null!) == true;
+        if (!hasValidName || hasNullProperty || !put.All(IsValid))
+        {
+            return Refusal.Invalid("The request", "A property is null, or a name or UID is not valid.");
+        }
+
+        return Check([.. change.Delete ?? [], .. put.Select(static item => item.Name)]);
+    }
+
+    private static bool IsValid(SavedItem item) =>
+        !item.Properties.ContainsValue(null!)
+        && CollectionPlan.IsValidUid(item.Index.Uid)
+        && CollectionPlan.IsValidUid(item.Index.Component);
 
     private static int SizeOf(CollectionItem item) =>
         item.Octets + item.Properties.Sum(static one => one.Key.Length + one.Value.Length);
@@ -131,7 +176,8 @@ internal sealed class MovedCollectionOperations(
     {
         var properties = item.Properties.Select(static one => $"{one.Key}\0{one.Value}").Order(StringComparer.Ordinal);
         var head = Encoding.UTF8.GetBytes($"{item.ScheduleTag is null}\0{string.Join('\0', properties)}");
-        return Convert.ToBase64String(SHA256.HashData([.. SHA256.HashData(item.Data!), .. head]), 0, 15);
+        var digest = SHA256.HashData([.. SHA256.HashData(item.Data!), .. head]);
+        return Convert.ToBase64String(digest, 0, DigestBytes);
     }
 
     private async Task<Collection?> FindAsync(

@@ -40,30 +40,43 @@ internal sealed class MovedSettingOperations(
         Caller caller, string kind, string name, SettingChanges request, CancellationToken cancel)
     {
         var found = await FindAsync(caller, kind, name, cancel);
-        if ((found.Refusal ?? (request.Trust ? SettingsImportOperations.RequireTrust(caller) : null) ?? Check(request))
-            is { } refusal)
+        if (found.IsRefused)
         {
-            return refusal;
+            return found.Refusal;
         }
 
-        var (tenant, domain, owner) = found.Value!;
+        if (request.Trust && SettingsImportOperations.RequireTrust(caller) is { } denied)
+        {
+            return denied;
+        }
+
+        if (Check(request) is { } invalid)
+        {
+            return invalid;
+        }
+
+        var (tenant, domain, owner) = found.Value;
+        var authority = request.Trust ? Authority.Trusted : Authority.Host;
         using var audit = caller.Audit("settings.move", tenant, owner.Name).Set("trust", null, request.Trust);
         var notes = await store.ReplaceAsync(
-            tenant, domain, owner, request.Changes,
-            new(request.Trust ? Authority.Trusted : Authority.Host, false, secrets, SettingChecks.FindProblem),
-            all => audit.Set(
-                "settings", null,
-                all.Where(static note => note.Problem is null).Select(static note => note.Setting).ToArray()),
-            cancel);
+            tenant, domain, owner, request.Changes, new(authority, false, secrets, SettingChecks.FindProblem),
+            all => audit.Set("settings", null, NamesOfApplied(all)), cancel);
         return new SettingsImportView(notes);
     }
+
+    private static string[] NamesOfApplied(IEnumerable<SettingNote> notes) =>
+        [.. notes.Where(static note => note.Problem is null).Select(static note => note.Setting)];
 
     private static Refusal? Check(SettingChanges request)
     {
         List<SavedRow> rows = [.. request.Changes.SelectMany(static change => change.Rows)];
-        return request.Changes.Count > SettingChanges.CountMax || rows.Exists(static row => row.ContainsValue(null!))
-            ? Refusal.Invalid("The request", $"Send at most {SettingChanges.CountMax} changes, and no null in a row.")
-            : null;
+        if (request.Changes.Count > SettingChanges.CountMax || rows.Exists(static row => row.ContainsValue(null!)))
+        {
+            return Refusal.Invalid(
+                "The request", $"Send at most {SettingChanges.CountMax} changes, and no null in a row.");
+        }
+
+        return null;
     }
 
     private async Task<Outcome<Target>> FindAsync(Caller caller, string kind, string name, CancellationToken cancel) =>

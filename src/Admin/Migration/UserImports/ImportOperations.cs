@@ -54,7 +54,7 @@ internal sealed class ImportOperations(
             return invalid;
         }
 
-        var isNewTenant = import.Tenant is { } tenant && await tenants.FindAsync(tenant, cancellationToken) is null;
+        var isNewTenant = await IsNewTenantAsync(import.Tenant, cancellationToken);
         var faults = new List<ImportNote>();
         await rule.CheckAsync(caller, import.Users, faults, cancellationToken);
         var users = await hasher.RunAsync(
@@ -65,8 +65,11 @@ internal sealed class ImportOperations(
         users = await settings.CheckAsync(caller, users, warnings, cancellationToken);
         var owners = await importTenants.ResolveAsync(import, faults, warnings, cancellationToken);
         await quotas.CheckAsync(caller, users, faults, cancellationToken);
-        var owner = import.Tenant ?? await DefaultTenantAsync(caller, users, aliases, cancellationToken) ?? "";
-        string TenantOf(string domain) => owners?.GetValueOrDefault(DomainName.ToAscii(domain)) ?? owner;
+
+        var owner = import.Tenant;
+        owner ??= await DefaultTenantAsync(caller, users, aliases, cancellationToken);
+        string TenantOf(string domain) => owners?.GetValueOrDefault(DomainName.ToAscii(domain)) ?? owner ?? "";
+
         var added = new Dictionary<string, List<AuditChange>>(StringComparer.OrdinalIgnoreCase);
         using var audit = Audit(caller, users, aliases, TenantOf, added);
         var result = await store.ImportAsync(
@@ -90,14 +93,19 @@ internal sealed class ImportOperations(
             await router.RefreshAsync(users.Select(static user => user.Domain).Distinct(), cancellationToken);
         }
 
+        warnings.AddRange(WarningsOf(result));
+        warnings.AddRange(await WarningsAsync(caller, users, aliases, cancellationToken));
+
+        var hasFaults = faults.Count > 0;
+        var hasCreatedTenant = isNewTenant && result.Domains > 0 && !hasFaults;
         return new ImportView(
             result.Domains, result.Users, result.Aliases, result.Kept, [.. faults.OrderBy(fault => fault.Line)],
-            [.. warnings, .. WarningsOf(result), .. await WarningsAsync(caller, users, aliases, cancellationToken)])
+            [.. warnings])
         {
-            CreatedTenant = isNewTenant && result.Domains > 0 && faults.Count == 0 ? import.Tenant : null,
-            WithoutPassword = import.DryRun || faults.Count > 0 ? null : WithoutPassword(result),
+            CreatedTenant = hasCreatedTenant ? import.Tenant : null,
+            WithoutPassword = import.DryRun || hasFaults ? null : WithoutPassword(result),
             WithholdsRights = result.WithholdsRights,
-            KeptUsers = result.Kept == 0 || faults.Count > 0 ? null : KeptUsers(import, result),
+            KeptUsers = result.Kept == 0 || hasFaults ? null : KeptUsers(import, result),
         };
     }
 
@@ -126,15 +134,29 @@ internal sealed class ImportOperations(
     ];
 
     /// <summary>Names what an export does not bring back, and the logins that it does.</summary>
-    private static IEnumerable<ImportNote> WarningsOf(ImportResult result) => result.Withheld
-        .Select(static alias => new ImportNote(
-            alias.Line,
-            $"not imported: the alias or forwarding {alias.LocalPart}@{alias.Domain} to "
-            + $"{NameList.Write(alias.Targets)}: {ImportGate.Withdrawn}"))
-        .Concat(result.Added.Where(_ => result.WithholdsRights).Select(static user => new ImportNote(
-            user.Line,
-            $"{user.LocalPart}@{user.Domain} may have been removed since the export. The user is added, and can log "
-            + "in if the export has the password")));
+    private static IEnumerable<ImportNote> WarningsOf(ImportResult result)
+    {
+        foreach (var alias in result.Withheld)
+        {
+            yield return new ImportNote(
+                alias.Line,
+                $"not imported: the alias or forwarding {alias.LocalPart}@{alias.Domain} to "
+                + $"{NameList.Write(alias.Targets)}: {ImportGate.Withdrawn}");
+        }
+
+        if (!result.WithholdsRights)
+        {
+            yield break;
+        }
+
+        foreach (var user in result.Added)
+        {
+            yield return new ImportNote(
+                user.Line,
+                $"{user.LocalPart}@{user.Domain} may have been removed since the export. The user is added, and can "
+                + "log in if the export has the password");
+        }
+    }
 
     /// <summary>Each tenant gets an entry with its own addresses.</summary>
     /// <param name="added">Receives the list of each tenant's webhook events, which the store fills.</param>
@@ -142,17 +164,29 @@ internal sealed class ImportOperations(
         Caller caller, ImmutableArray<ImportedUser> users, ImmutableArray<ImportedAlias> aliases,
         Func<string, string> tenantOf, Dictionary<string, List<AuditChange>> added)
     {
-        AuditScope? audit = null;
-        foreach (var rows in users.Select(static user => (IsUser: true, user.LocalPart, user.Domain))
+        var rowsByTenant = users.Select(static user => (IsUser: true, user.LocalPart, user.Domain))
             .Concat(aliases.Select(static alias => (IsUser: false, alias.LocalPart, alias.Domain)))
-            .GroupBy(row => tenantOf(row.Domain), StringComparer.OrdinalIgnoreCase))
+            .GroupBy(row => tenantOf(row.Domain), StringComparer.OrdinalIgnoreCase);
+        AuditScope? audit = null;
+        foreach (var rows in rowsByTenant)
         {
+            var tenant = rows.Key;
+            AuditEntry entry;
+            if (audit is null)
+            {
+                audit = caller.Audit("user.import", null, tenant);
+                entry = audit;
+            }
+            else
+            {
+                entry = audit.Add("user.import", null, tenant);
+            }
+
             var names = rows.ToLookup(static row => row.IsUser, static row => $"{row.LocalPart}@{row.Domain}");
-            var entry = audit?.Add("user.import", null, rows.Key)
-                ?? (audit = caller.Audit("user.import", null, rows.Key));
-            entry.Set("rows", null, rows.Count()).Set("users", null, names[true]).Set("aliases", null, names[false])
-                .NewTenant = rows.Key;
-            entry.Itemized = added[rows.Key] = [];
+            entry.Set("rows", null, rows.Count()).Set("users", null, names[true]).Set("aliases", null, names[false]);
+            entry.NewTenant = tenant;
+            added[tenant] = [];
+            entry.Itemized = added[tenant];
         }
 
         return audit;
@@ -184,21 +218,25 @@ internal sealed class ImportOperations(
                 continue;
             }
 
-            if (password is ForeignPassword.Clear && ++clear > ClearMax)
+            if (password is ForeignPassword.Clear)
+            {
+                clear++;
+            }
+
+            if (clear > ClearMax)
             {
                 faults.Add(new ImportNote(row.Line, $"more than {ClearMax} passwords in clear text; send hashes"));
                 break;
             }
 
-            users.Add(new ImportedUser(
-                row.Line, localPart, domain,
-                password switch
-                {
-                    ForeignPassword.Clear given => PasswordHasher.Hash(given.Password, iterations),
-                    ForeignPassword.Keys given => given.Value,
-                    _ => null,
-                },
-                (password as ForeignPassword.Hash)?.Value.Text, row.Suspended)
+            var keys = password switch
+            {
+                ForeignPassword.Clear given => PasswordHasher.Hash(given.Password, iterations),
+                ForeignPassword.Keys given => given.Value,
+                _ => null,
+            };
+            var foreignHash = (password as ForeignPassword.Hash)?.Value.Text;
+            users.Add(new ImportedUser(row.Line, localPart, domain, keys, foreignHash, row.Suspended)
             {
                 StorageOctets = quota,
                 DisplayName = PersonName.Clean(row.Name),
@@ -245,8 +283,25 @@ internal sealed class ImportOperations(
             return $"the alias {address}: an alias has 1 to {AliasTargets.CountMax} targets";
         }
 
-        return targets.FirstOrDefault(target => !MailAddressText.TrySplitNew(target, true, out _, out _, out fault))
-            is { } wrong ? $"the target {wrong} of {address}: {fault}" : null;
+        foreach (var target in targets)
+        {
+            if (!MailAddressText.TrySplitNew(target, true, out _, out _, out fault))
+            {
+                return $"the target {target} of {address}: {fault}";
+            }
+        }
+
+        return null;
+    }
+
+    private async Task<bool> IsNewTenantAsync(string? name, CancellationToken cancellationToken)
+    {
+        if (name is null)
+        {
+            return false;
+        }
+
+        return await tenants.FindAsync(name, cancellationToken) is null;
     }
 
     /// <summary>Returns the tenant of the first domain in the file, or the name that the import will give it.</summary>
@@ -257,9 +312,18 @@ internal sealed class ImportOperations(
         var first = users.Select(user => (user.Line, user.Domain))
             .Concat(aliases.Select(alias => (alias.Line, alias.Domain)))
             .OrderBy(row => row.Line).FirstOrDefault().Domain;
-        return first is not null && await lookup.FindDomainAsync(caller, first, cancellationToken) is { } domain
-            ? (await lookup.FindScopeAsync(caller with { Tenant = domain.Tenant }, null, cancellationToken)).Value?.Name
-            : first;
+        if (first is null)
+        {
+            return null;
+        }
+
+        if (await lookup.FindDomainAsync(caller, first, cancellationToken) is not { } domain)
+        {
+            return first;
+        }
+
+        var scope = await lookup.FindScopeAsync(caller with { Tenant = domain.Tenant }, null, cancellationToken);
+        return scope.Value?.Name;
     }
 
     /// <summary>Finds alias targets that neither exist nor are part of the import.</summary>
@@ -267,10 +331,11 @@ internal sealed class ImportOperations(
         Caller caller, ImmutableArray<ImportedUser> users, ImmutableArray<ImportedAlias> aliases,
         CancellationToken cancellationToken)
     {
+        var postmasters = users.Select(user => user.Domain).Concat(aliases.Select(alias => alias.Domain)).Distinct()
+            .Select(domain => (LocalPart: AddressName.Postmaster, Domain: domain));
         var coming = users.Select(user => (user.LocalPart, user.Domain))
             .Concat(aliases.Select(alias => (alias.LocalPart, alias.Domain)))
-            .Concat(users.Select(user => user.Domain).Concat(aliases.Select(alias => alias.Domain)).Distinct()
-                .Select(domain => (LocalPart: AddressName.Postmaster, Domain: domain)))
+            .Concat(postmasters)
             .Select(name => DomainName.FoldAddress($"{name.LocalPart}@{name.Domain}")).ToHashSet();
         var warnings = new List<ImportNote>();
         foreach (var alias in aliases)
@@ -278,9 +343,14 @@ internal sealed class ImportOperations(
             foreach (var target in alias.Targets)
             {
                 var folded = DomainName.FoldAddress(target);
-                if (!coming.Contains(folded)
-                    && !coming.Contains(AliasRecord.CatchAll + folded[folded.LastIndexOf('@')..])
-                    && await aliasTargets.WarningAsync(caller, target, cancellationToken) is { } warning)
+                var isComing = coming.Contains(folded)
+                    || coming.Contains(AliasRecord.CatchAll + folded[folded.LastIndexOf('@')..]);
+                if (isComing)
+                {
+                    continue;
+                }
+
+                if (await aliasTargets.WarningAsync(caller, target, cancellationToken) is { } warning)
                 {
                     warnings.Add(new ImportNote(alias.Line, $"the alias {alias.LocalPart}@{alias.Domain}: {warning}"));
                 }

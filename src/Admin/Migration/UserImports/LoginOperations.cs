@@ -37,7 +37,8 @@ internal sealed class LoginOperations(CallerDirectory lookup, MovingLoginStore s
         {
             var domain = await lookup.FindDomainAsync(caller, same.Key, cancel);
             var unknown = same.ToDictionary(static row => Folded.LocalPart(row.User.LocalPart));
-            if (domain is not null && (scope.Value.Id ?? domain.Tenant) == domain.Tenant)
+            var isInScope = scope.Value.Id is null || scope.Value.Id == domain?.Tenant;
+            if (domain is not null && isInScope)
             {
                 await CompareAsync(caller, domain, list, unknown, report, cancel);
             }
@@ -71,14 +72,16 @@ internal sealed class LoginOperations(CallerDirectory lookup, MovingLoginStore s
             }
 
             var password = listed.Password is null ? null : ForeignPassword.Parse(listed.Password, out _);
-            if (listed.Password is not null && (listed.PasswordLocked || password is null or ForeignPassword.Clear))
+            var isSupportedHash = password is not (null or ForeignPassword.Clear);
+            if (listed.Password is not null && (listed.PasswordLocked || !isSupportedHash))
             {
                 return Refusal.Invalid(subject, "Send a supported hash, or no password if it is locked.");
             }
 
-            rows.Add(new(listed, new(
-                listed.Line, localPart, domain, (password as ForeignPassword.Keys)?.Value,
-                (password as ForeignPassword.Hash)?.Value.Text, listed.Suspended == true)));
+            var keys = (password as ForeignPassword.Keys)?.Value;
+            var foreignHash = (password as ForeignPassword.Hash)?.Value.Text;
+            var user = new ImportedUser(listed.Line, localPart, domain, keys, foreignHash, listed.Suspended == true);
+            rows.Add(new Row(listed, user));
         }
 
         return null;
@@ -93,7 +96,8 @@ internal sealed class LoginOperations(CallerDirectory lookup, MovingLoginStore s
             audit.Add("user.password", domain.Tenant, address, login.Id);
         }
 
-        if (new SuspensionChange(login.Holders, change.Holders) is { IsChange: true } suspension)
+        var suspension = new SuspensionChange(login.Holders, change.Holders);
+        if (suspension.IsChange)
         {
             var action = change.Holders.HasFlag(login.Holders) ? "user.suspend" : "user.resume";
             suspension.Describe(audit.Add(action, domain.Tenant, address, login.Id));
