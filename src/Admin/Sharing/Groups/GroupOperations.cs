@@ -27,19 +27,29 @@ internal sealed class GroupOperations(
         "The group comes from the directory", "Change it there. Here, you can only set who may write to it.");
 
     /// <summary>Returns null unless the alias is the address of a group, which only the group may change.</summary>
-    public static Refusal? RefuseAliasChange(AliasRecord alias) => alias.Group is not { } group ? null
-        : Refusal.Taken(
+    public static Refusal? RefuseAliasChange(AliasRecord alias)
+    {
+        if (alias.Group is not { } group)
+        {
+            return null;
+        }
+
+        return Refusal.Taken(
             "The address belongs to a group",
             $"{alias.LocalPart}@{alias.DomainName} is the address of the group {group.Name}. Change the group.");
+    }
 
     /// <summary>Lists the groups by name, without their members.</summary>
     public Task<Outcome<Page<GroupView>>> ListAsync(
         Caller caller, string tenant, PageRequest page, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ReadTenant, tenant, cancellationToken)
-        .Validate(() => page.Fault ?? (page.After?.Contains('\0') == true ? PageRequest.InvalidAfter : null))
-        .RunAsync<Page<GroupView>>(async found => page.Of(
-            await store.ListAsync(found.Id, page.After, page.RowsToRead, cancellationToken), View,
-            static group => group.Name));
+        .Validate(() => page.Fault)
+        .Validate(() => page.After?.Contains('\0') == true ? PageRequest.InvalidAfter : null)
+        .RunAsync<Page<GroupView>>(async found =>
+        {
+            var groups = await store.ListAsync(found.Id, page.After, page.RowsToRead, cancellationToken);
+            return page.Of(groups, View, static group => group.Name);
+        });
 
     public Task<Outcome<GroupView>> FindAsync(
         Caller caller, string tenant, string name, CancellationToken cancellationToken) =>
@@ -51,18 +61,28 @@ internal sealed class GroupOperations(
         lookup.Tenant(caller, Permission.ChangeTenant, tenant, cancellationToken).RunAsync<GroupView>(async found =>
         {
             var edit = await EditOfAsync(found, new(group.Name, group.Address, group.Writers), cancellationToken);
-            var members = edit.Refusal ?? await FindUsersAsync(found, group.Members, cancellationToken);
+            if (edit.IsRefused)
+            {
+                return edit.Refusal;
+            }
+
+            var members = await FindUsersAsync(found, group.Members, cancellationToken);
             if (members.IsRefused)
             {
                 return members.Refusal;
             }
 
-            var wanted = edit.Value! with { Added = members.Value };
+            var wanted = edit.Value with { Added = members.Value };
             using var audit = caller.Audit("group.add", found.Id, group.Name)
                 .Set("address", null, wanted.Address?.ToString()).Set("writers", null, wanted.Writers?.Name())
                 .Set("members", null, AddressesOf(wanted.Added));
-            return RefusalOf(await store.AddAsync(found.Id, wanted, cancellationToken), group.Name, wanted)
-                ?? await ShowAsync(found, group.Name, cancellationToken);
+            var outcome = await store.AddAsync(found.Id, wanted, cancellationToken);
+            if (RefusalOf(outcome, group.Name, wanted) is { } refusal)
+            {
+                return refusal;
+            }
+
+            return await ShowAsync(found, group.Name, cancellationToken);
         });
 
     /// <summary>Changes the name, the address or the writers. Rights and references to the address follow.</summary>
@@ -76,10 +96,12 @@ internal sealed class GroupOperations(
                 return edit.Refusal;
             }
 
-            var (wanted, before) = (edit.Value, string.Join(", ", group.Addresses));
+            var wanted = edit.Value;
+            var before = string.Join(", ", group.Addresses);
+            var kept = wanted.RemovesAddresses ? "" : before;
             using var audit = caller.Audit("group.change", found.Id, group.Name)
                 .Set("name", group.Name, wanted.Name ?? group.Name)
-                .Set("address", before, wanted.Address?.ToString() ?? (wanted.RemovesAddresses ? "" : before))
+                .Set("address", before, wanted.Address?.ToString() ?? kept)
                 .Set("writers", group.Writers.Name(), (wanted.Writers ?? group.Writers).Name());
             return await ApplyAsync(caller, group, wanted, audit, cancellationToken);
         }, cancellationToken);
@@ -130,11 +152,20 @@ internal sealed class GroupOperations(
     public Task<Outcome<RemovalView>> PreviewRemovalAsync(
         Caller caller, string tenant, string name, bool skipsQueue, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ReadAccess, tenant, cancellationToken).RunAsync<RemovalView>(async found =>
-            await FindAsync(found, name, cancellationToken) is not { } group ? Refusal.NotFound("group", name)
-            : group.IsFromDirectory ? s_fromDirectory
-            : new RemovalView(
-                group.Name,
-                (await DescribeAsync(caller, group, null, skipsQueue, cancellationToken)).References!));
+        {
+            if (await FindAsync(found, name, cancellationToken) is not { } group)
+            {
+                return Refusal.NotFound("group", name);
+            }
+
+            if (group.IsFromDirectory)
+            {
+                return s_fromDirectory;
+            }
+
+            var preview = await DescribeAsync(caller, group, null, skipsQueue, cancellationToken);
+            return new RemovalView(group.Name, preview.References!);
+        });
 
     /// <summary>Writes a SCIM request in one commit. The caller has been checked.</summary>
     /// <param name="before">Has no name if the group is new.</param>
@@ -146,20 +177,51 @@ internal sealed class GroupOperations(
             return Refusal.Invalid("The name", GroupText.NameRule);
         }
 
-        var (isNew, name) = (before.DisplayName is null, before.DisplayName ?? edit.Name!);
+        var isNew = before.DisplayName is null;
+        var name = before.DisplayName ?? edit.Name!;
         using var audit = AuditScope.Empty(caller.Actor);
-        AuditEntry? Entry(bool isDue, string action) => isDue ? audit.Add(action, tenant, name) : null;
-        _ = Entry(isNew, "group.add");
-        var members = Entry(edit.Added.Count + edit.Removed.Count > 0, "group.members")
-            ?.Set("added", null, AddressesOf(edit.Added)).Set("removed", null, AddressesOf(edit.Removed));
-        _ = Entry(edit.ExternalId is not null, "group.scim")
-            ?.Set("externalId", before.ExternalId, edit.ExternalId is "" ? null : edit.ExternalId);
-        var renamed = Entry(!isNew && edit.Name is not null, "group.change")?.Set("name", name, edit.Name);
-        return isNew ? RefusalOf(await store.AddAsync(tenant, edit, cancellationToken), name, edit)
-            : await store.FindAsync(tenant, before.Row, cancellationToken) is not { } group
-                ? Refusal.NotFound("group", name)
-            : group.IsFromDirectory && (members ?? renamed) is not null ? s_fromDirectory
-            : await ApplyAsync(caller, group, edit, members ?? renamed, cancellationToken);
+        if (isNew)
+        {
+            audit.Add("group.add", tenant, name);
+        }
+
+        AuditEntry? membersEntry = null;
+        if (edit.Added.Count + edit.Removed.Count > 0)
+        {
+            membersEntry = audit.Add("group.members", tenant, name)
+                .Set("added", null, AddressesOf(edit.Added)).Set("removed", null, AddressesOf(edit.Removed));
+        }
+
+        if (edit.ExternalId is not null)
+        {
+            audit.Add("group.scim", tenant, name)
+                .Set("externalId", before.ExternalId, edit.ExternalId is "" ? null : edit.ExternalId);
+        }
+
+        if (isNew)
+        {
+            var outcome = await store.AddAsync(tenant, edit, cancellationToken);
+            return RefusalOf(outcome, name, edit);
+        }
+
+        AuditEntry? renameEntry = null;
+        if (edit.Name is not null)
+        {
+            renameEntry = audit.Add("group.change", tenant, name).Set("name", name, edit.Name);
+        }
+
+        if (await store.FindAsync(tenant, before.Row, cancellationToken) is not { } group)
+        {
+            return Refusal.NotFound("group", name);
+        }
+
+        var changesMembersOrName = membersEntry is not null || renameEntry is not null;
+        if (group.IsFromDirectory && changesMembersOrName)
+        {
+            return s_fromDirectory;
+        }
+
+        return await ApplyAsync(caller, group, edit, membersEntry ?? renameEntry, cancellationToken);
     }
 
     private static string[]? AddressesOf(IReadOnlyList<GroupMember> users) =>
@@ -190,8 +252,14 @@ internal sealed class GroupOperations(
         Caller caller, string tenant, string name, Func<TenantState, GroupRecord, Task<Refusal?>> change,
         CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeTenant, tenant, cancellationToken).RunAsync(async found =>
-            await FindAsync(found, name, cancellationToken) is { } group
-                ? await change(found, group) : Refusal.NotFound("group", name));
+        {
+            if (await FindAsync(found, name, cancellationToken) is not { } group)
+            {
+                return Refusal.NotFound("group", name);
+            }
+
+            return await change(found, group);
+        });
 
     private Task<Outcome<RenameView>> PreviewAsync(
         Caller caller, string tenant, string name, Func<TenantState, GroupRecord, Task<Outcome<GroupEdit>>> editOf,
@@ -204,10 +272,18 @@ internal sealed class GroupOperations(
             }
 
             var edit = await editOf(found, group);
-            var refusal = edit.IsRefused ? edit.Refusal
-                : RefusalOf(await store.CheckAsync(group, edit.Value, cancellationToken), name, edit.Value);
-            return refusal is not null ? refusal
-                : await DescribeAsync(caller, group, edit.Value, skipsQueue: false, cancellationToken);
+            if (edit.IsRefused)
+            {
+                return edit.Refusal;
+            }
+
+            var outcome = await store.CheckAsync(group, edit.Value, cancellationToken);
+            if (RefusalOf(outcome, name, edit.Value) is { } refusal)
+            {
+                return refusal;
+            }
+
+            return await DescribeAsync(caller, group, edit.Value, skipsQueue: false, cancellationToken);
         });
 
     /// <summary>Makes a change, and names the references that do not follow it.</summary>
@@ -215,14 +291,28 @@ internal sealed class GroupOperations(
     private async Task<Refusal?> ApplyAsync(
         Caller caller, GroupRecord group, GroupEdit? edit, AuditEntry? audit, CancellationToken cancellationToken)
     {
-        var preview = caller.OnWarning is null ? null
-            : await SearchAsync(group, edit, new(caller.IsHost), cancellationToken);
+        RenameView? preview = null;
+        if (caller.OnWarning is not null)
+        {
+            preview = await SearchAsync(group, edit, new(caller.IsHost), cancellationToken);
+        }
+
         var filters = await ListTeamFiltersAsync(group, edit, cancellationToken);
         audit?.SetAffected(caller, preview?.References);
-        var outcome = await (edit is null
-            ? store.RemoveAsync(group, cancellationToken) : store.ChangeAsync(group, edit, cancellationToken));
+
+        GroupOutcome outcome;
+        if (edit is null)
+        {
+            outcome = await store.RemoveAsync(group, cancellationToken);
+        }
+        else
+        {
+            outcome = await store.ChangeAsync(group, edit, cancellationToken);
+        }
+
         var refusal = RefusalOf(outcome, group.Name, edit ?? new());
-        return preview.WarnUnless(caller, caller.WarnIfDone(refusal, SetUpWarnings.TeamFilters, filters));
+        caller.WarnIfDone(refusal, SetUpWarnings.TeamFilters, filters);
+        return preview.WarnUnless(caller, refusal);
     }
 
     /// <summary>Lists what <see cref="ApplyAsync"/> would warn of, and what would follow the change.</summary>
@@ -230,9 +320,10 @@ internal sealed class GroupOperations(
         Caller caller, GroupRecord group, GroupEdit? edit, bool skipsQueue, CancellationToken cancellationToken)
     {
         var report = new ReferenceReport(caller.IsHost) { SkipsQueue = skipsQueue };
+        var filters = await ListTeamFiltersAsync(group, edit, cancellationToken);
         report.Add(
             ScriptReferences.LeftBehind with { Title = "Filters of the group's mailboxes" },
-            (await ListTeamFiltersAsync(group, edit, cancellationToken)).Select(static one => $"{SetUpView.Of(one)}"));
+            filters.Select(static one => $"{SetUpView.Of(one)}"));
         return await SearchAsync(group, edit, report, cancellationToken);
     }
 
@@ -244,32 +335,56 @@ internal sealed class GroupOperations(
     }
 
     private async Task<SetUpItem[]> ListTeamFiltersAsync(
-        GroupRecord group, GroupEdit? edit, CancellationToken cancellationToken) => edit is { Removed.Count: 0 }
-        ? [] : await setUp.ListOutboundAsync(group.Tenant, Grantee.OfGroup(group.Id), cancellationToken);
+        GroupRecord group, GroupEdit? edit, CancellationToken cancellationToken)
+    {
+        var keepsAllMembers = edit is { Removed.Count: 0 };
+        if (keepsAllMembers)
+        {
+            return [];
+        }
+
+        return await setUp.ListOutboundAsync(group.Tenant, Grantee.OfGroup(group.Id), cancellationToken);
+    }
 
     /// <summary>Also accepts the identifier "$name".</summary>
-    private async Task<GroupRecord?> FindAsync(TenantState tenant, string name, CancellationToken cancellationToken) =>
-        name.TrimStart(Grantee.GroupMark) is var plain && GroupText.IsName(plain)
-            ? await store.FindAsync(tenant.Id, plain, cancellationToken) : null;
+    private async Task<GroupRecord?> FindAsync(TenantState tenant, string name, CancellationToken cancellationToken)
+    {
+        var plain = name.TrimStart(Grantee.GroupMark);
+        if (!GroupText.IsName(plain))
+        {
+            return null;
+        }
+
+        return await store.FindAsync(tenant.Id, plain, cancellationToken);
+    }
 
     private async Task<Outcome<GroupView>> ShowAsync(
-        TenantState tenant, string name, CancellationToken cancellationToken) =>
-        await FindAsync(tenant, name, cancellationToken) is not { } group ? Refusal.NotFound("group", name)
-        : View(group) with
+        TenantState tenant, string name, CancellationToken cancellationToken)
+    {
+        if (await FindAsync(tenant, name, cancellationToken) is not { } group)
         {
-            Members =
-            [
-                .. (await store.ListMembersAsync(group.Id, cancellationToken))
-                .Select(static one => one.Address),
-            ],
-        };
+            return Refusal.NotFound("group", name);
+        }
+
+        var members = await store.ListMembersAsync(group.Id, cancellationToken);
+        return View(group) with { Members = [.. members.Select(static one => one.Address)] };
+    }
 
     private async Task<Outcome<GroupEdit>> EditOfAsync(
         TenantState tenant, GroupRecord group, GroupMembersChange change, CancellationToken cancellationToken)
     {
-        var added = group.IsFromDirectory
-            ? s_fromDirectory : await FindUsersAsync(tenant, change.Add, cancellationToken);
-        var removed = added.Refusal ?? await FindUsersAsync(tenant, change.Remove, cancellationToken);
+        if (group.IsFromDirectory)
+        {
+            return s_fromDirectory;
+        }
+
+        var added = await FindUsersAsync(tenant, change.Add, cancellationToken);
+        if (added.IsRefused)
+        {
+            return added.Refusal;
+        }
+
+        var removed = await FindUsersAsync(tenant, change.Remove, cancellationToken);
         if (removed.IsRefused)
         {
             return removed.Refusal;
@@ -285,14 +400,22 @@ internal sealed class GroupOperations(
 
         return new GroupEdit
         {
-            Added = Array.FindAll(added.Value!, user => !members.Contains(user.Id)), Removed = removed.Value,
+            Added = Array.FindAll(added.Value, user => !members.Contains(user.Id)),
+            Removed = removed.Value,
         };
     }
 
     private async Task<Outcome<GroupEdit>> EditOfAsync(
-        TenantState tenant, GroupRecord group, GroupChange change, CancellationToken cancellationToken) =>
-        group.IsFromDirectory && (change.Name ?? change.Address) is not null
-            ? s_fromDirectory : await EditOfAsync(tenant, change, cancellationToken);
+        TenantState tenant, GroupRecord group, GroupChange change, CancellationToken cancellationToken)
+    {
+        var changesNameOrAddress = change.Name is not null || change.Address is not null;
+        if (group.IsFromDirectory && changesNameOrAddress)
+        {
+            return s_fromDirectory;
+        }
+
+        return await EditOfAsync(tenant, change, cancellationToken);
+    }
 
     private async Task<Outcome<GroupEdit>> EditOfAsync(
         TenantState tenant, GroupChange change, CancellationToken cancellationToken)
@@ -319,12 +442,19 @@ internal sealed class GroupOperations(
             return Refusal.Invalid("The address", fault);
         }
 
-        return Folded.LocalPart(localPart) == AddressName.Postmaster
-            ? Refusal.Invalid("The address", "The postmaster cannot be a group. Forward its mail to the group.")
-            : await directory.FindDomainAsync(domain, cancellationToken) is { } owned && owned.Tenant == tenant.Id
-                ? edit with { Address = new(owned, localPart) }
-                : new Refusal(
-                    RefusalKind.NotFound, "No such domain", $"The tenant {tenant.Name} has no domain {domain}.");
+        if (Folded.LocalPart(localPart) == AddressName.Postmaster)
+        {
+            return Refusal.Invalid("The address", "The postmaster cannot be a group. Forward its mail to the group.");
+        }
+
+        var owned = await directory.FindDomainAsync(domain, cancellationToken);
+        if (owned is null || owned.Tenant != tenant.Id)
+        {
+            return new Refusal(
+                RefusalKind.NotFound, "No such domain", $"The tenant {tenant.Name} has no domain {domain}.");
+        }
+
+        return edit with { Address = new(owned, localPart) };
     }
 
     private async Task<Outcome<GroupMember[]>> FindUsersAsync(
@@ -354,20 +484,36 @@ internal sealed class GroupOperations(
     private async Task<Outcome<AccountRecord>> FindUserAsync(
         TenantState tenant, string address, CancellationToken cancellationToken)
     {
-        var isOwn = MailAddressText.TrySplit(address, out var localPart, out var domain, out _)
-            && (await directory.FindDomainAsync(domain, cancellationToken))?.Tenant == tenant.Id;
-        if (isOwn && await directory.FindAccountAsync(localPart, domain, cancellationToken) is { } user)
+        var isOwn = false;
+        if (MailAddressText.TrySplit(address, out var localPart, out var domain, out _))
         {
-            return user;
+            var hosted = await directory.FindDomainAsync(domain, cancellationToken);
+            isOwn = hosted?.Tenant == tenant.Id;
         }
 
-        var isGroup = isOwn
-            ? await directory.FindAliasAsync(localPart, domain, cancellationToken) is { Group: not null }
-            : await FindAsync(tenant, address, cancellationToken) is not null;
-        return isGroup
-            ? Refusal.Invalid("The member", $"{address} is a group, and a group cannot contain groups. Add its users.")
-            : new Refusal(
-                RefusalKind.NotFound, "No such user",
-                $"The tenant {tenant.Name} has no user {address}. Only its own users can be members.");
+        bool isGroup;
+        if (isOwn)
+        {
+            if (await directory.FindAccountAsync(localPart, domain, cancellationToken) is { } user)
+            {
+                return user;
+            }
+
+            isGroup = await directory.FindAliasAsync(localPart, domain, cancellationToken) is { Group: not null };
+        }
+        else
+        {
+            isGroup = await FindAsync(tenant, address, cancellationToken) is not null;
+        }
+
+        if (isGroup)
+        {
+            return Refusal.Invalid(
+                "The member", $"{address} is a group, and a group cannot contain groups. Add its users.");
+        }
+
+        return new Refusal(
+            RefusalKind.NotFound, "No such user",
+            $"The tenant {tenant.Name} has no user {address}. Only its own users can be members.");
     }
 }

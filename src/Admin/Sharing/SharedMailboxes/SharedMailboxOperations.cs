@@ -25,15 +25,20 @@ internal sealed class SharedMailboxOperations(
     public Task<Outcome<SharedMailboxView>> FindAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>
         lookup.Mailbox(caller, Permission.ReadTenant, address, cancellationToken)
-        .RunAsync<SharedMailboxView>(async account => RequireShared(account) is { } refusal ? refusal
-            : new SharedMailboxView(
-                account.Address, account.DisplayName, account.Suspended, account.CopiesSent,
-                [
-                    .. (await shares.ListGrantsAsync(account.Id.Mailbox, SharedPart.Mailbox))
-                        .Select(static grant => new MemberView(
-                            grant.Identifier, grant.Rights.Has(AccessRights.Reader),
-                            grant.Rights.Has(AccessRights.Member), grant.Rights.Has(AccessRights.SendAs))),
-                ]));
+        .RunAsync<SharedMailboxView>(async account =>
+        {
+            if (RequireShared(account) is { } refusal)
+            {
+                return refusal;
+            }
+
+            var granted = await shares.ListGrantsAsync(account.Id.Mailbox, SharedPart.Mailbox);
+            var members = granted.Select(static grant => new MemberView(
+                grant.Identifier, grant.Rights.Has(AccessRights.Reader), grant.Rights.Has(AccessRights.Member),
+                grant.Rights.Has(AccessRights.SendAs)));
+            return new SharedMailboxView(
+                account.Address, account.DisplayName, account.Suspended, account.CopiesSent, [.. members]);
+        });
 
     public async Task<Outcome<SharedMailboxView>> AddAsync(
         Caller caller, NewSharedMailbox wanted, CancellationToken cancellationToken)
@@ -60,15 +65,17 @@ internal sealed class SharedMailboxOperations(
                 domain, localPart, PersonName.Clean(wanted.Name), caller.Party, cancellationToken);
         }
 
+        if (change == DirectoryChange.AlreadyExists)
+        {
+            return Refusal.Taken(
+                "The address is taken",
+                $"{wanted.Address} is in use. Convert the user of that name, or remove the alias first.");
+        }
+
         if (change != DirectoryChange.Done)
         {
-            return change == DirectoryChange.AlreadyExists
-                ? Refusal.Taken(
-                    "The address is taken",
-                    $"{wanted.Address} is in use. Convert the user of that name, or remove the alias first.")
-                : Refusal.From(
-                    change, "domain", name, $"The tenant of {name} has reached its user limit.",
-                    ErrorCodes.LimitReached)!;
+            return Refusal.From(
+                change, "domain", name, $"The tenant of {name} has reached its user limit.", ErrorCodes.LimitReached)!;
         }
 
         await references.WarnOfInheritedAsync(caller, wanted.Address, cancellationToken);
@@ -84,8 +91,16 @@ internal sealed class SharedMailboxOperations(
     public Task<Outcome<RenameView>> PreviewAsync(
         Caller caller, string address, bool toShared, CancellationToken cancellationToken) =>
         lookup.Mailbox(caller, Permission.ReadAccess, address, cancellationToken).RunAsync<RenameView>(async account =>
-            (account.IsShared == toShared ? RequireShared(account) : RequireLocal(account)) is { } refusal ? refusal
-            : await references.PreviewAsync(caller, account, toShared, cancellationToken));
+        {
+            var keepsKind = account.IsShared == toShared;
+            var refusal = keepsKind ? RequireShared(account) : RequireLocal(account);
+            if (refusal is not null)
+            {
+                return refusal;
+            }
+
+            return await references.PreviewAsync(caller, account, toShared, cancellationToken);
+        });
 
     /// <summary>Deletes the user's credentials, which ends the user's sessions. The mail and settings stay.</summary>
     public Task<Refusal?> ConvertAsync(Caller caller, string address, CancellationToken cancellationToken) =>
@@ -96,8 +111,12 @@ internal sealed class SharedMailboxOperations(
                 return null;
             }
 
-            if ((caller.RequireOther(user) ?? await SetSharedAsync(caller, user, isShared: true, cancellationToken))
-                is { } refusal)
+            if (caller.RequireOther(user) is { } lockout)
+            {
+                return lockout;
+            }
+
+            if (await SetSharedAsync(caller, user, isShared: true, cancellationToken) is { } refusal)
             {
                 return refusal;
             }
@@ -109,15 +128,27 @@ internal sealed class SharedMailboxOperations(
     /// <summary>Makes it a user without a password, and ends all memberships.</summary>
     public Task<Refusal?> RevertAsync(Caller caller, string address, CancellationToken cancellationToken) =>
         lookup.Mailbox(caller, Permission.ChangeTenant, address, cancellationToken).RunAsync(async account =>
-            RequireShared(account) ?? await SetSharedAsync(caller, account, isShared: false, cancellationToken));
+        {
+            if (RequireShared(account) is { } refusal)
+            {
+                return refusal;
+            }
+
+            return await SetSharedAsync(caller, account, isShared: false, cancellationToken);
+        });
 
     public Task<Refusal?> ChangeAsync(
         Caller caller, string address, SharedMailboxChange wanted, CancellationToken cancellationToken) =>
         lookup.Mailbox(caller, Permission.ChangeTenant, address, cancellationToken).RunAsync(async account =>
         {
-            if (!account.IsShared || wanted.CopySent is not { } copies || copies == account.CopiesSent)
+            if (RequireShared(account) is { } refusal)
             {
-                return RequireShared(account);
+                return refusal;
+            }
+
+            if (wanted.CopySent is not { } copies || copies == account.CopiesSent)
+            {
+                return null;
             }
 
             using var audit = caller.Audit("shared-mailbox.change", account).Set("copySent", !copies, copies);
@@ -128,32 +159,79 @@ internal sealed class SharedMailboxOperations(
     public Task<Refusal?> SetMemberAsync(
         Caller caller, string address, string member, MemberRights wanted, CancellationToken cancellationToken) =>
         lookup.Mailbox(caller, Permission.ChangeTenant, address, cancellationToken)
-        .Validate(() => GrantChanges.Check(member) ?? (RightsOf(wanted) != AccessRights.None ? null
-            : Refusal.Invalid("The access", "Grant at least one of read, write and send.")))
-        .RunAsync(async account => RequireShared(account) ?? await grants.SetAsync(
-            caller, "shared-mailbox.add-member", account, [SharedPart.Mailbox], member, RightsOf(wanted),
-            cancellationToken));
+        .Validate(() => GrantChanges.Check(member) ?? Check(wanted))
+        .RunAsync(async account =>
+        {
+            if (RequireShared(account) is { } refusal)
+            {
+                return refusal;
+            }
+
+            return await grants.SetAsync(
+                caller, "shared-mailbox.add-member", account, [SharedPart.Mailbox], member, RightsOf(wanted),
+                cancellationToken);
+        });
 
     public Task<Refusal?> RemoveMemberAsync(
         Caller caller, string address, string member, CancellationToken cancellationToken) =>
         lookup.Mailbox(caller, Permission.ChangeTenant, address, cancellationToken)
         .Validate(() => GrantChanges.Check(member))
-        .RunAsync(async account => RequireShared(account) ?? await grants.SetAsync(
-            caller, "shared-mailbox.remove-member", account, [SharedPart.Mailbox], member, AccessRights.None,
-            cancellationToken));
+        .RunAsync(async account =>
+        {
+            if (RequireShared(account) is { } refusal)
+            {
+                return refusal;
+            }
 
-    private static AccessRights RightsOf(MemberRights wanted) =>
-        (wanted.Write ? AccessRights.Member : wanted.Read ? AccessRights.Reader : AccessRights.None)
-        | (wanted.Send ? AccessRights.SendAs : AccessRights.None);
+            return await grants.SetAsync(
+                caller, "shared-mailbox.remove-member", account, [SharedPart.Mailbox], member, AccessRights.None,
+                cancellationToken);
+        });
 
-    private static Refusal? RequireShared(AccountRecord account) => account.IsShared ? null : new(
-        RefusalKind.NotFound, "No such shared mailbox",
-        $"{account.Address} is a user. Convert it to a shared mailbox first, or share single folders.");
+    private static Refusal? Check(MemberRights wanted)
+    {
+        if (RightsOf(wanted) == AccessRights.None)
+        {
+            return Refusal.Invalid("The access", "Grant at least one of read, write and send.");
+        }
 
-    private static Refusal? RequireLocal(AccountRecord account) => account.DirectoryKey is null ? null
-        : Refusal.Conflict(
+        return null;
+    }
+
+    private static AccessRights RightsOf(MemberRights wanted)
+    {
+        var access = wanted switch
+        {
+            { Write: true } => AccessRights.Member,
+            { Read: true } => AccessRights.Reader,
+            _ => AccessRights.None,
+        };
+        return wanted.Send ? access | AccessRights.SendAs : access;
+    }
+
+    private static Refusal? RequireShared(AccountRecord account)
+    {
+        if (account.IsShared)
+        {
+            return null;
+        }
+
+        return new(
+            RefusalKind.NotFound, "No such shared mailbox",
+            $"{account.Address} is a user. Convert it to a shared mailbox first, or share single folders.");
+    }
+
+    private static Refusal? RequireLocal(AccountRecord account)
+    {
+        if (account.DirectoryKey is null)
+        {
+            return null;
+        }
+
+        return Refusal.Conflict(
             "The account is kept in a directory",
             $"The organization's LDAP or Active Directory decides whether {account.Address} is a shared mailbox.");
+    }
 
     private async Task<Refusal?> SetSharedAsync(
         Caller caller, AccountRecord account, bool isShared, CancellationToken cancellationToken)
@@ -166,8 +244,12 @@ internal sealed class SharedMailboxOperations(
         var preview = await references.PreviewAsync(caller, account, isShared, cancellationToken);
         using var audit = caller.Audit(isShared ? "shared-mailbox.convert" : "shared-mailbox.revert", account)
             .Set("shared", !isShared, isShared);
-        return preview.WarnUnless(
-            caller, await store.SetSharedAsync(account, isShared, cancellationToken) == DirectoryChange.Done ? null
-                : Refusal.Changed("The account was changed by another request"));
+        var change = await store.SetSharedAsync(account, isShared, cancellationToken);
+        if (change != DirectoryChange.Done)
+        {
+            return Refusal.Changed("The account was changed by another request");
+        }
+
+        return preview.WarnUnless(caller, refusal: null);
     }
 }

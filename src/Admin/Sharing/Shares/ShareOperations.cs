@@ -26,10 +26,8 @@ internal sealed class ShareOperations(
         lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).Validate(() => Check(page))
         .RunAsync<Page<ShareView>>(async user =>
         {
-            var (rows, next) = Slice(
-                (await shares.ListGrantsAsync(user.Id.Mailbox, null))
-                    .Where(static grant => grant.Part.Kind != ShareKind.Mailbox),
-                page);
+            var granted = await shares.ListGrantsAsync(user.Id.Mailbox, null);
+            var (rows, next) = Slice(granted.Where(static grant => grant.Part.Kind != ShareKind.Mailbox), page);
             var all = await collections.ListAsync(user.Id.Mailbox, cancellationToken);
             return new Page<ShareView>(
                 Array.ConvertAll(rows, grant => new ShareView(
@@ -44,15 +42,15 @@ internal sealed class ShareOperations(
         lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).Validate(() => Check(page))
         .RunAsync<Page<ReceivedShareView>>(async user =>
         {
-            var (rows, next) = Slice(
-                (await shares.ListReceivedAsync(user.Id, null, Enum.GetValues<ShareKind>()))
-                    .OrderBy(static share => share.Part.Kind)
-                    .ThenBy(static share => share.OwnerAddress, StringComparer.Ordinal)
-                    .ThenBy(static share => share.Part.Name, StringComparer.Ordinal),
-                page);
+            var received = await shares.ListReceivedAsync(user.Id, null, Enum.GetValues<ShareKind>());
+            var sorted = received.OrderBy(static share => share.Part.Kind)
+                .ThenBy(static share => share.OwnerAddress, StringComparer.Ordinal)
+                .ThenBy(static share => share.Part.Name, StringComparer.Ordinal);
+            var (rows, next) = Slice(sorted, page);
+            var collectionOwners = rows.Where(static share => KindOf(share.Part.Kind) is not null)
+                .Select(static share => share.Owner).Distinct();
             var homes = new Dictionary<MailboxId, ImmutableArray<Collection>>();
-            foreach (var owner in rows.Where(static share => KindOf(share.Part.Kind) is not null)
-                .Select(static share => share.Owner).Distinct())
+            foreach (var owner in collectionOwners)
             {
                 homes[owner] = await collections.ListAsync(owner, cancellationToken);
             }
@@ -79,12 +77,24 @@ internal sealed class ShareOperations(
                 });
             }
 
-            caller.Warn(AccessRules.LacksLookup(rights) ? AccessRules.NoEffect : null);
-            caller.Warn(user.SwitchedOff.HasFlag(UserSwitches.Sharing)
-                ? $"The share has no effect while the switch sharing is off for {user.Address}." : null);
+            if (AccessRules.LacksLookup(rights))
+            {
+                caller.Warn(AccessRules.NoEffect);
+            }
+
+            if (user.SwitchedOff.HasFlag(UserSwitches.Sharing))
+            {
+                caller.Warn($"The share has no effect while the switch sharing is off for {user.Address}.");
+            }
+
             var parts = await FindAsync(user, new(kind, wanted.Name), wanted.Subfolders, cancellationToken);
-            return parts.Refusal ?? await grants.SetAsync(
-                caller, "share.add", user, parts.Value!, wanted.Grantee, rights, cancellationToken);
+            if (parts.IsRefused)
+            {
+                return parts.Refusal;
+            }
+
+            return await grants.SetAsync(
+                caller, "share.add", user, parts.Value, wanted.Grantee, rights, cancellationToken);
         });
 
     public Task<Refusal?> RemoveAsync(
@@ -101,38 +111,81 @@ internal sealed class ShareOperations(
             }
 
             var part = found.Value?[0] ?? named;
-            var below = selection.Subfolders != true ? []
-                : (await shares.ListGrantsAsync(user.Id.Mailbox, null)).Select(static grant => grant.Part)
-                    .Where(each => each.Kind == part.Kind && FolderName.IsBelow(each.Name, part.Name)).Distinct();
+            List<SharedPart> parts = [part];
+            if (selection.Subfolders == true)
+            {
+                var granted = await shares.ListGrantsAsync(user.Id.Mailbox, null);
+                var below = granted.Select(static grant => grant.Part)
+                    .Where(each => each.Kind == part.Kind && FolderName.IsBelow(each.Name, part.Name));
+                parts.AddRange(below.Distinct());
+            }
+
             return await grants.SetAsync(
-                caller, "share.remove", user, [part, .. below], selection.Grantee!, AccessRights.None,
-                cancellationToken);
+                caller, "share.remove", user, [.. parts], selection.Grantee!, AccessRights.None, cancellationToken);
         });
 
-    private static Refusal? Check(PageRequest page) =>
-        page.Fault ?? (page.TryAfterNumber(out var after) && after <= int.MaxValue ? null : PageRequest.InvalidAfter);
+    private static Refusal? Check(PageRequest page)
+    {
+        if (page.Fault is { } fault)
+        {
+            return fault;
+        }
 
-    private static Refusal? Check(ShareSelection selection) =>
-        ShareText.ParseKind(selection.Kind) is not { } kind ? Refusal.Invalid("The kind", $"Use {ShareText.KindForms}.")
-        : selection.Name is not { Length: > 0 and <= FolderName.LengthMax } name || !name.All(FolderName.IsAllowed)
-            ? Refusal.Invalid("The name", $"Name the {kind.Noun()}.")
-        : selection.Subfolders == true && kind != ShareKind.Folder
-            ? Refusal.Invalid("The request", "Only a folder has subfolders.")
-        : GrantChanges.Check(selection.Grantee);
+        var isPosition = page.TryAfterNumber(out var after) && after <= int.MaxValue;
+        return isPosition ? null : PageRequest.InvalidAfter;
+    }
+
+    private static Refusal? Check(ShareSelection selection)
+    {
+        if (ShareText.ParseKind(selection.Kind) is not { } kind)
+        {
+            return Refusal.Invalid("The kind", $"Use {ShareText.KindForms}.");
+        }
+
+        if (selection.Name is not { Length: > 0 and <= FolderName.LengthMax } name || !name.All(FolderName.IsAllowed))
+        {
+            return Refusal.Invalid("The name", $"Name the {kind.Noun()}.");
+        }
+
+        if (selection.Subfolders == true && kind != ShareKind.Folder)
+        {
+            return Refusal.Invalid("The request", "Only a folder has subfolders.");
+        }
+
+        return GrantChanges.Check(selection.Grantee);
+    }
 
     /// <summary>Levels and letters have separate fields, because "read" and "edit" are valid letters too.</summary>
-    private static AccessRights? RightsOf(ShareKind kind, NewShare wanted) =>
-        wanted.Rights is null ? ShareText.ParseLevel(kind, wanted.Level ?? ShareText.Read)
-        : kind == ShareKind.Folder && wanted.Level is null && RightsText.TryParse(wanted.Rights, out var rights)
-            && rights != AccessRights.None ? rights
-        : null;
+    private static AccessRights? RightsOf(ShareKind kind, NewShare wanted)
+    {
+        if (wanted.Rights is null)
+        {
+            return ShareText.ParseLevel(kind, wanted.Level ?? ShareText.Read);
+        }
+
+        if (kind != ShareKind.Folder || wanted.Level is not null)
+        {
+            return null;
+        }
+
+        if (!RightsText.TryParse(wanted.Rights, out var rights) || rights == AccessRights.None)
+        {
+            return null;
+        }
+
+        return rights;
+    }
 
     private static (T[] Rows, string? Next) Slice<T>(IEnumerable<T> all, PageRequest page)
     {
         _ = page.TryAfterNumber(out var after);
         T[] rows = [.. all.Skip((int)after).Take(page.RowsToRead)];
-        return rows.Length > page.Rows
-            ? (rows[..^1], (after + page.Rows).ToString(CultureInfo.InvariantCulture)) : (rows, null);
+        if (rows.Length <= page.Rows)
+        {
+            return (rows, null);
+        }
+
+        return (rows[..^1], (after + page.Rows).ToString(CultureInfo.InvariantCulture));
     }
 
     private static CollectionKind? KindOf(ShareKind kind) => kind switch
@@ -158,12 +211,32 @@ internal sealed class ShareOperations(
     {
         if (KindOf(named.Kind) is { } kind)
         {
-            var all = await collections.ListAsync(user.Id.Mailbox, cancellationToken);
-            return CollectionNames.CheckUnique(all, kind, named.Name) is { } ambiguous ? ambiguous
-                : CollectionNames.Find(all, kind, named.Name) is { } one ? new[] { named with { Name = one.Name } }
-                : Refusal.NotFound(named.Kind.Noun(), named.Name);
+            return await FindCollectionAsync(user, named, kind, cancellationToken);
         }
 
+        return await FindFoldersAsync(user, named, withSubfolders, cancellationToken);
+    }
+
+    private async Task<Outcome<SharedPart[]>> FindCollectionAsync(
+        AccountRecord user, SharedPart named, CollectionKind kind, CancellationToken cancellationToken)
+    {
+        var all = await collections.ListAsync(user.Id.Mailbox, cancellationToken);
+        if (CollectionNames.CheckUnique(all, kind, named.Name) is { } ambiguous)
+        {
+            return ambiguous;
+        }
+
+        if (CollectionNames.Find(all, kind, named.Name) is not { } collection)
+        {
+            return Refusal.NotFound(named.Kind.Noun(), named.Name);
+        }
+
+        return new[] { named with { Name = collection.Name } };
+    }
+
+    private async Task<Outcome<SharedPart[]>> FindFoldersAsync(
+        AccountRecord user, SharedPart named, bool withSubfolders, CancellationToken cancellationToken)
+    {
         if (await new FolderSetup(folders).PrepareAsync(user.Id.Mailbox, cancellationToken) is not { } existing)
         {
             return new Refusal(RefusalKind.Unavailable, "The mailbox is unavailable", "Try again in a moment.");
@@ -176,9 +249,17 @@ internal sealed class ShareOperations(
                 .Where(each => each == name || (withSubfolders && FolderName.IsBelow(each, name)))
                 .Order(StringComparer.Ordinal).Select(SharedPart.Folder),
         ];
-        return parts.Length == 0 ? Refusal.NotFound("folder", named.Name)
-            : parts.Length > FoldersPerChangeMax ? Refusal.Full(
-                "There are too many subfolders", $"Share at most {FoldersPerChangeMax} folders at a time.")
-            : parts;
+        if (parts.Length == 0)
+        {
+            return Refusal.NotFound("folder", named.Name);
+        }
+
+        if (parts.Length > FoldersPerChangeMax)
+        {
+            return Refusal.Full(
+                "There are too many subfolders", $"Share at most {FoldersPerChangeMax} folders at a time.");
+        }
+
+        return parts;
     }
 }
