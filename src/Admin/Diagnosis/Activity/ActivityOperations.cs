@@ -17,6 +17,7 @@ internal sealed class ActivityOperations(
     TimeProvider time,
     QuarantineSize quarantine)
 {
+    private const int DefaultHours = 24;
     private const int TopCount = 15;
 
     /// <param name="hours">The number of hours, including the present one. Default: 24.</param>
@@ -33,7 +34,7 @@ internal sealed class ActivityOperations(
         }
 
         await recorder.FlushAsync();
-        var count = hours ?? 24;
+        var count = hours ?? DefaultHours;
         var first = ActivityRecorder.HourOf(time.GetUtcNow()).AddHours(1 - count);
         var rows = await store.ListAsync(first, cancellationToken);
         var views = Hours(rows.ToLookup(static row => row.Hour), first, count);
@@ -51,15 +52,11 @@ internal sealed class ActivityOperations(
         {
             var found = logins.Waiting(account.Id);
             found.AddRange(await store.ListLoginsAsync(account.Id, logins.Oldest, cancellationToken));
-            return new Page<RecentLoginView>(
-                [
-                    .. found.OrderByDescending(static login => login.Time)
-                        .DistinctBy(static login => (login.Protocol, login.Source, login.Person))
-                        .Take(ActivityStore.LoginsPerUserMax)
-                        .Select(static login =>
-                            new RecentLoginView(login.Time, login.Protocol, login.Source, login.Person)),
-                ],
-                null);
+            var newest = found.OrderByDescending(static login => login.Time)
+                .DistinctBy(static login => (login.Protocol, login.Source, login.Person))
+                .Take(ActivityStore.LoginsPerUserMax)
+                .Select(static login => new RecentLoginView(login.Time, login.Protocol, login.Source, login.Person));
+            return new Page<RecentLoginView>([.. newest], null);
         });
 
     private static ActivityHourView[] Hours(ILookup<DateTimeOffset, ActivityHour> rows, DateTimeOffset first, int count)

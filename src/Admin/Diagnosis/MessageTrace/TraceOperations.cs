@@ -58,8 +58,13 @@ internal sealed class TraceOperations(
         var show = CreateViewer(caller, cancellationToken);
         foreach (var what in found.Events)
         {
-            if (await show(what) is { } view
-                && (caller.Tenant is null || request.Reason is null || view.Reason is not null))
+            if (await show(what) is not { } view)
+            {
+                continue;
+            }
+
+            var matchedHiddenReason = caller.Tenant is not null && request.Reason is not null && view.Reason is null;
+            if (!matchedHiddenReason)
             {
                 views.Add(view);
             }
@@ -78,7 +83,12 @@ internal sealed class TraceOperations(
             return filter;
         }
 
-        var recipient = request.Recipient is { } to ? await lookup.FindUserAsync(caller, to, cancellationToken) : null;
+        AccountRecord? recipient = null;
+        if (request.Recipient is { } to)
+        {
+            recipient = await lookup.FindUserAsync(caller, to, cancellationToken);
+        }
+
         return await ResolveAsync(
             caller, request, filter.Value with { RecipientMailbox = recipient?.Id.Mailbox }, cancellationToken);
     }
@@ -90,15 +100,19 @@ internal sealed class TraceOperations(
         OwnedNames? own = null;
         return async what =>
         {
-            var mailbox = what.Mailbox == default ? null : await mailboxes.FindAsync(what.Mailbox, cancellationToken);
-            var view = View(what, mailbox?.Address);
+            var view = View(what, await FindAddressAsync(what.Mailbox, cancellationToken));
             if (caller.Tenant is not { } tenant)
             {
                 return view;
             }
 
             own ??= await owners.ListAsync(tenant, cancellationToken);
-            return await WasMeantForMxAsync(view, own, cancellationToken) ? null : ForTenant(view, own);
+            if (await WasMeantForMxAsync(view, own, cancellationToken))
+            {
+                return null;
+            }
+
+            return ForTenant(view, own);
         };
     }
 
@@ -167,9 +181,12 @@ internal sealed class TraceOperations(
         }
 
         var kind = Names.FirstOrDefault(one => one.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Kind;
-        return kind == default
-            ? Refusal.Invalid("\"event\"", $"Use one of {string.Join(", ", Names.Select(one => one.Name))}.")
-            : filter with { Kind = kind };
+        if (kind == default)
+        {
+            return Refusal.Invalid("\"event\"", $"Use one of {string.Join(", ", Names.Select(one => one.Name))}.");
+        }
+
+        return filter with { Kind = kind };
     }
 
     private static TotalView[] Views(ImmutableArray<TraceTotal> totals) =>
@@ -201,25 +218,40 @@ internal sealed class TraceOperations(
     {
         var isOwnUser = IsOwn(view.User);
         var isOwnRecipient = IsOwn(view.Recipient) && !TraceRouting.FollowsMx(view.Reason);
-        if (view.Mailbox is not null && !domains.HadMailbox(view.Mailbox, view.Time))
+        var visibleUser = isOwnUser ? view.User : null;
+
+        var isInOtherMailbox = view.Mailbox is not null && !domains.HadMailbox(view.Mailbox, view.Time);
+        if (isInOtherMailbox)
         {
-            return view.Event is "delivered" or "waiting" && (isOwnUser || isOwnRecipient)
-                ? view with { Mailbox = null, Reason = null, User = isOwnUser ? view.User : null } : null;
+            var isVisible = view.Event is "delivered" or "waiting" && (isOwnUser || isOwnRecipient);
+            return isVisible ? view with { Mailbox = null, Reason = null, User = visibleUser } : null;
         }
 
-        if (view.Mailbox is null && !isOwnRecipient && TraceForwarding.IsForward(view.Reason))
+        var isForwardOfOther = view.Mailbox is null && !isOwnRecipient && TraceForwarding.IsForward(view.Reason);
+        if (isForwardOfOther)
         {
-            return isOwnUser && view.Event is "waiting" or "sent" or "returned"
-                ? view with { Reason = null, Source = null } : null;
+            var isVisible = isOwnUser && view.Event is "waiting" or "sent" or "returned";
+            return isVisible ? view with { Reason = null, Source = null } : null;
         }
 
-        return view.Mailbox is not null || isOwnUser || isOwnRecipient
-            ? view with { User = isOwnUser ? view.User : null } : null;
+        var concernsTenant = view.Mailbox is not null || isOwnUser || isOwnRecipient;
+        return concernsTenant ? view with { User = visibleUser } : null;
 
         bool IsOwn(string? address) => domains.HadAddress(address, view.Time);
     }
 
     private static string? Given(string text) => text.Length == 0 ? null : text;
+
+    private async ValueTask<string?> FindAddressAsync(MailboxId id, CancellationToken cancellationToken)
+    {
+        if (id == default)
+        {
+            return null;
+        }
+
+        var mailbox = await mailboxes.FindAsync(id, cancellationToken);
+        return mailbox?.Address;
+    }
 
     /// <summary>
     /// Returns whether another tenant's mail for an own domain was stopped before it was queued for that domain's MX.
@@ -227,36 +259,59 @@ internal sealed class TraceOperations(
     /// </summary>
     private async ValueTask<bool> WasMeantForMxAsync(TraceView view, OwnedNames own, CancellationToken cancel)
     {
-        if (view is not { Event: "refused" or "removed", Mailbox: null, User: { } user, Recipient: { } recipient }
-            || own.HadAddress(user, view.Time) || !own.HadAddress(recipient, view.Time))
+        var wasStopped = view is { Event: "refused" or "removed", Mailbox: null };
+        if (!wasStopped || view.User is null || view.Recipient is not { } recipient)
+        {
+            return false;
+        }
+
+        if (own.HadAddress(view.User, view.Time) || !own.HadAddress(recipient, view.Time))
         {
             return false;
         }
 
         var domain = await directory.FindHostedAsync(recipient[(recipient.LastIndexOf('@') + 1)..], cancel);
-        return domain is not null && !(await directory.RouteAsync(domain, default)).IsLocal();
+        if (domain is null)
+        {
+            return false;
+        }
+
+        var route = await directory.RouteAsync(domain, default);
+        return !route.IsLocal();
     }
 
     /// <summary>Adds the mailbox of the requested address and the domains of the requested tenant.</summary>
     private async Task<Outcome<TraceFilter>> ResolveAsync(
         Caller caller, TraceRequest request, TraceFilter filter, CancellationToken cancellationToken)
     {
-        if (request.Address is { } address
-            && await lookup.FindUserAsync(caller, address, cancellationToken) is { } account)
+        if (request.Address is { } address)
         {
-            filter = filter with { Mailbox = account.Id.Mailbox };
+            if (await lookup.FindUserAsync(caller, address, cancellationToken) is { } account)
+            {
+                filter = filter with { Mailbox = account.Id.Mailbox };
+            }
         }
 
         var scope = await lookup.FindScopeAsync(caller, request.Tenant, cancellationToken);
-        if (scope.Value is not { Id: { } tenant } found)
+        if (scope.IsRefused)
         {
-            return scope.IsRefused ? scope.Refusal : filter;
+            return scope.Refusal;
+        }
+
+        var found = scope.Value;
+        if (found.Id is not { } tenant)
+        {
+            return filter;
         }
 
         var domains = await tenants.ListDomainsAsync(tenant, DomainsMax + 1, cancellationToken);
-        return domains.Length > DomainsMax
-            ? Refusal.Invalid(
-                "\"tenant\"", $"{found.Name} has more than {DomainsMax} domains. Pass one of them as \"address\".")
-            : filter with { Domains = [.. domains, .. await owners.ListFormerAsync(tenant, cancellationToken)] };
+        if (domains.Length > DomainsMax)
+        {
+            return Refusal.Invalid(
+                "\"tenant\"", $"{found.Name} has more than {DomainsMax} domains. Pass one of them as \"address\".");
+        }
+
+        var former = await owners.ListFormerAsync(tenant, cancellationToken);
+        return filter with { Domains = [.. domains, .. former] };
     }
 }

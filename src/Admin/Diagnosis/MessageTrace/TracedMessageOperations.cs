@@ -43,9 +43,12 @@ internal sealed class TracedMessageOperations(
         }
 
         using var share = new BulkReads(caller.Tenant);
+        var namesNoMessage = request is { Id: null, MessageId: null };
+        TracePlace? before = page.After is null ? null : position with { Block = long.MaxValue };
         var found = await trace.FindAsync(
-            filter.Value with { IsDeliveryOnly = request is { Id: null, MessageId: null } },
-            page.After is null ? null : position with { Block = long.MaxValue }, EventsMax, cancellationToken);
+            filter.Value with { IsDeliveryOnly = namesNoMessage }, before, EventsMax, cancellationToken);
+
+        // An event without a message gets a negative key, and so a group of its own.
         var messages = found.Events.Index().GroupBy(
             static one => one.Item.Message == default ? ~one.Index : one.Item.Message.Value, static one => one.Item);
         var show = events.CreateViewer(caller, cancellationToken);
@@ -83,8 +86,29 @@ internal sealed class TracedMessageOperations(
             return settings;
         });
 
-    private static Refusal? Check(TraceRequest request) => request is { Event: null, Reason: null } ? null
-        : Refusal.Invalid("The search", "\"event\" and \"reason\" select single events. List the events instead.");
+    private static Refusal? Check(TraceRequest request)
+    {
+        if (request is { Event: null, Reason: null })
+        {
+            return null;
+        }
+
+        return Refusal.Invalid("The search", "\"event\" and \"reason\" select single events. List the events instead.");
+    }
+
+    /// <summary>Shows a copy for another tenant as sent. Its filters and forwards stay hidden.</summary>
+    private static TraceEvent Redact(Caller caller, in TraceEvent what, TraceView step)
+    {
+        var isHidden = caller.Tenant is not null && step is { Mailbox: null, Reason: null }
+            && (what.Mailbox != default || TraceForwarding.IsForward(what.Reason));
+        if (!isHidden)
+        {
+            return what;
+        }
+
+        var kind = what.Kind is TraceKind.Waiting or TraceKind.Delivered ? TraceKind.Sent : what.Kind;
+        return what with { Kind = kind, Mailbox = default, Reason = "" };
+    }
 
     private static TracedCopyView View(DeliveryOutcome outcome, in TraceEvent what, string? mailbox)
     {
@@ -101,44 +125,58 @@ internal sealed class TracedMessageOperations(
         Caller caller, IEnumerable<TraceEvent> all, Func<TraceEvent, ValueTask<TraceView?>> show,
         CancellationToken cancellationToken)
     {
-        var (visible, steps) = (new List<TraceEvent>(), new List<TraceView>());
+        var visible = new List<TraceEvent>();
+        var steps = new List<TraceView>();
         var addresses = new Dictionary<long, string?>();
         foreach (var what in all)
         {
             if (await show(what) is { } step)
             {
-                // For its sender, a copy for another tenant has been sent. Its filters and forwards stay hidden.
-                var isHidden = caller.Tenant is not null && step is { Mailbox: null, Reason: null }
-                    && (what.Mailbox != default || TraceForwarding.IsForward(what.Reason));
-                var kind = what.Kind is TraceKind.Waiting or TraceKind.Delivered ? TraceKind.Sent : what.Kind;
-                visible.Add(isHidden ? what with { Kind = kind, Mailbox = default, Reason = "" } : what);
+                visible.Add(Redact(caller, what, step));
                 steps.Add(step);
                 addresses[what.Mailbox.Value] = step.Mailbox;
             }
         }
 
-        return visible is not [var first, ..] ? null : new(
-            steps[0].Message, first.Time, visible.Find(static what => what.Sender.Length > 0).Sender ?? "",
-            await FindSubjectAsync(caller, first, cancellationToken),
-            [
-                .. DeliveryOutcomes.Of(visible).Select(
-                    copy => View(copy.Outcome, copy.Event, addresses.GetValueOrDefault(copy.Event.Mailbox.Value))),
-            ],
-            steps);
+        if (visible is not [var first, ..])
+        {
+            return null;
+        }
+
+        var sender = visible.Find(static what => what.Sender.Length > 0).Sender ?? "";
+        var subject = await FindSubjectAsync(caller, first, cancellationToken);
+        var copies = DeliveryOutcomes.Of(visible).Select(
+            copy => View(copy.Outcome, copy.Event, addresses.GetValueOrDefault(copy.Event.Mailbox.Value)));
+        return new(steps[0].Message, first.Time, sender, subject, [.. copies], steps);
     }
 
     /// <summary>As in the quarantine, the help desk sees no subjects.</summary>
     private async Task<string?> FindSubjectAsync(Caller caller, TraceEvent first, CancellationToken cancellationToken)
     {
-        if (first.Message == default || !caller.May(Permission.ReadAccess)
-            || (caller.Tenant is { } own && await profiles.GetAsync(own) is { RecordsSubjects: false }))
+        if (first.Message == default || !caller.May(Permission.ReadAccess))
         {
             return null;
         }
 
+        if (caller.Tenant is { } own)
+        {
+            var profile = await profiles.GetAsync(own);
+            if (!profile.RecordsSubjects)
+            {
+                return null;
+            }
+        }
+
         foreach (var (tenant, subject) in await trace.FindSubjectsAsync(first.Message, first.Time, cancellationToken))
         {
-            if ((caller.Tenant ?? tenant) == tenant && (await profiles.GetAsync(tenant)).RecordsSubjects)
+            var isOfOtherTenant = caller.Tenant is not null && caller.Tenant != tenant;
+            if (isOfOtherTenant)
+            {
+                continue;
+            }
+
+            var profile = await profiles.GetAsync(tenant);
+            if (profile.RecordsSubjects)
             {
                 return subject;
             }
