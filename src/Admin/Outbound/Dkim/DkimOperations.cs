@@ -17,6 +17,10 @@ internal sealed class DkimOperations(
 
     public const int RotationDaysMax = 3650;
 
+    // RFC 1035 §2.3.4 limits the name of the DNS record.
+    private const int RecordNameLengthMax = 253;
+    private const int LabelLengthMax = 63;
+
     public Task<Outcome<DkimSettings>> GetSettingsAsync(
         Caller caller, string domain, CancellationToken cancellationToken) =>
         lookup.Domain(caller, Permission.ReadTenant, domain, cancellationToken).RunAsync<DkimSettings>(async owned =>
@@ -73,9 +77,13 @@ internal sealed class DkimOperations(
 
             var record = await records.CheckKeyAsync(key, cancellationToken);
             _ = await keyring.ActivatePublishedAsync(caller, owned, [record], cancellationToken);
-            return (await keyring.ViewAsync(owned, cancellationToken)).Keys
-                .FirstOrDefault(view => view.Selector == key.Selector) is { } imported
-                ? new ImportedDkimKey(imported, Explain(imported, record)) : Refusal.NotFound("key", selector);
+            var shown = await keyring.ViewAsync(owned, cancellationToken);
+            if (shown.Keys.FirstOrDefault(view => view.Selector == key.Selector) is not { } imported)
+            {
+                return Refusal.NotFound("key", selector);
+            }
+
+            return new ImportedDkimKey(imported, Explain(imported, record));
         });
 
     private static string Explain(SigningKeyView key, PublishedRecord record) => key.State switch
@@ -92,22 +100,47 @@ internal sealed class DkimOperations(
         known.Equals(name, StringComparison.OrdinalIgnoreCase)
         || known.Equals($"{name}-sha256", StringComparison.OrdinalIgnoreCase));
 
-    public static Refusal? Check(DkimSettings request) =>
-        request.Algorithms is { } named && (named.Count == 0 || named.Any(static name => AlgorithmOf(name) is null))
-            ? Refusal.Invalid("The list of algorithms", "Choose rsa-sha256, ed25519-sha256 or both.")
-        : request.RotationDays is < RotationDaysMin or > RotationDaysMax
-            ? Refusal.Invalid("The rotation period", $"Use {RotationDaysMin} to {RotationDaysMax} days.")
-        : null;
+    public static Refusal? Check(DkimSettings request)
+    {
+        if (request.Algorithms is { } named && !IsChoiceOfAlgorithms(named))
+        {
+            return Refusal.Invalid("The list of algorithms", "Choose rsa-sha256, ed25519-sha256 or both.");
+        }
+
+        if (request.RotationDays is < RotationDaysMin or > RotationDaysMax)
+        {
+            return Refusal.Invalid("The rotation period", $"Use {RotationDaysMin} to {RotationDaysMax} days.");
+        }
+
+        return null;
+    }
+
+    private static bool IsChoiceOfAlgorithms(IReadOnlyList<string> names) =>
+        names.Count > 0 && names.All(static name => AlgorithmOf(name) is not null);
+
+    private static Refusal? CheckSelector(string selector, string domain)
+    {
+        if (selector.Contains("_domainkey", StringComparison.OrdinalIgnoreCase))
+        {
+            return Refusal.Invalid("The selector", "Give only the part of the record's name before \"._domainkey\".");
+        }
+
+        var recordName = $"{selector}._domainkey.{DomainName.ToAscii(domain)}";
+        if (recordName.Length > RecordNameLengthMax || !selector.Split('.').All(IsSelectorLabel))
+        {
+            return Refusal.Invalid(
+                "The selector", "Use labels of up to 63 letters, digits and hyphens, such as \"mail\".");
+        }
+
+        return null;
+    }
 
     /// <summary>RFC 6376 §3.1. Underscores are accepted too, because published selectors contain them.</summary>
-    private static Refusal? CheckSelector(string selector, string domain) =>
-        selector.Contains("_domainkey", StringComparison.OrdinalIgnoreCase)
-            ? Refusal.Invalid("The selector", "Give only the part of the record's name before \"._domainkey\".")
-        : $"{selector}._domainkey.{DomainName.ToAscii(domain)}".Length > 253 || !selector.Split('.').All(
-            static label => label is { Length: > 0 and <= 63 } and not (['-', ..] or [.., '-'])
-                && label.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
-            ? Refusal.Invalid("The selector", "Use labels of up to 63 letters, digits and hyphens, such as \"mail\".")
-        : null;
+    private static bool IsSelectorLabel(string label) =>
+        label.Length is > 0 and <= LabelLengthMax
+        && !label.StartsWith('-')
+        && !label.EndsWith('-')
+        && label.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
 
     private async Task<Refusal?> AddAsync(
         Caller caller, DomainRecord domain, SigningKey key, CancellationToken cancellationToken)
@@ -120,10 +153,15 @@ internal sealed class DkimOperations(
             return DkimKeyring.RefusalOf(change, key.Selector);
         }
 
-        return (await store.ListAsync(key.Domain, cancellationToken)).Any(
-            old => old.Selector == key.Selector && old.PrivateKey.Span.SequenceEqual(key.PrivateKey.Span))
-            ? null
-            : Refusal.Taken(
-                "The selector is in use", $"{domain.Name} has another key named {key.Selector}. Remove it first.");
+        var stored = await store.ListAsync(key.Domain, cancellationToken);
+        var isSameKey = stored.Any(
+            old => old.Selector == key.Selector && old.PrivateKey.Span.SequenceEqual(key.PrivateKey.Span));
+        if (isSameKey)
+        {
+            return null;
+        }
+
+        return Refusal.Taken(
+            "The selector is in use", $"{domain.Name} has another key named {key.Selector}. Remove it first.");
     }
 }

@@ -23,7 +23,8 @@ internal sealed class FeedbackOperations(
             .Validate(() => days is < 1 or > DaysMax ? Refusal.Invalid("\"days\"", $"Use 1 to {DaysMax}.") : null)
             .RunAsync<DomainReportsView>(async domain =>
             {
-                var since = new DateTimeOffset(time.GetUtcNow().UtcDateTime.Date).AddDays(-(days ?? DefaultDays));
+                var today = new DateTimeOffset(time.GetUtcNow().UtcDateTime.Date);
+                var since = today.AddDays(-(days ?? DefaultDays));
                 return View(domain, await reports.SumAsync(domain, since, cancellationToken));
             });
 
@@ -36,12 +37,23 @@ internal sealed class FeedbackOperations(
         }
 
         var scope = await lookup.FindScopeAsync(caller, tenant, cancellationToken);
-        return scope.IsRefused ? scope.Refusal : !page.TryAfterNumber(out var after) ? PageRequest.InvalidAfter
-            : page.Of(
-                await complaints.ListAsync(scope.Value.Id, after, page.RowsToRead, time.GetUtcNow(), cancellationToken),
-                sum => new ComplaintView(
-                    sum.User, sum.Tenant, sum.LastDay, sum.All, sum.IsHeld && options.HoldAfter is not null),
-                static sum => sum.Account.ToString(CultureInfo.InvariantCulture));
+        if (scope.IsRefused)
+        {
+            return scope.Refusal;
+        }
+
+        if (!page.TryAfterNumber(out var after))
+        {
+            return PageRequest.InvalidAfter;
+        }
+
+        var now = time.GetUtcNow();
+        var sums = await complaints.ListAsync(scope.Value.Id, after, page.RowsToRead, now, cancellationToken);
+        return page.Of(
+            sums,
+            sum => new ComplaintView(
+                sum.User, sum.Tenant, sum.LastDay, sum.All, sum.IsHeld && options.HoldAfter is not null),
+            static sum => sum.Account.ToString(CultureInfo.InvariantCulture));
     }
 
     /// <summary>Only the host may end a hold, because it protects the host's reputation.</summary>
@@ -49,8 +61,13 @@ internal sealed class FeedbackOperations(
         lookup.User(caller, Permission.ChangeHost, address, cancellationToken).RunAsync(async user =>
         {
             using var audit = caller.Audit("complaint.release", user);
-            return await complaints.ReleaseAsync(user.Id, time.GetUtcNow(), cancellationToken) ? null
-                : Refusal.Conflict("There is no hold", $"The mail of {user.Address} is not held for complaints.");
+            var wasHeld = await complaints.ReleaseAsync(user.Id, time.GetUtcNow(), cancellationToken);
+            if (!wasHeld)
+            {
+                return Refusal.Conflict("There is no hold", $"The mail of {user.Address} is not held for complaints.");
+            }
+
+            return null;
         });
 
     private static DateOnly DayOf(DmarcSum sum) =>
@@ -59,19 +76,17 @@ internal sealed class FeedbackOperations(
     private DomainReportsView View(DomainRecord domain, ReportSums sums)
     {
         var (isSafe, advice) = RejectAdvice.Of(sums);
+        var address = options.Reads ? $"{ReportOptions.LocalPart}@{DomainName.ToAscii(domain.Name)}" : null;
+        var days = sums.Days.OrderBy(DayOf)
+            .Select(static day => new ReportDayView(DayOf(day), day.Messages, day.Passed));
+        var sources = sums.Sources.Select(static one =>
+            new ReportSourceView(one.Source, one.Name, one.Messages, one.Passed, one.PassedByDkim));
+        var tls = sums.Tls.Select(static row => new TlsResultView(row.Outcome, row.Name, row.Source, row.Total));
+        var newest = sums.Newest.Select(static one => new ArrivedReportView(
+            one.Kind.ToString().ToLowerInvariant(), one.Received, one.Begins, one.Reporter,
+            one.Signer is "" ? null : one.Signer, one.Problem is "" ? null : one.Problem));
         return new(
-            options.Reads ? $"{ReportOptions.LocalPart}@{DomainName.ToAscii(domain.Name)}" : null, isSafe, advice,
-            sums.Days.Sum(static day => day.Messages), sums.Days.Sum(static day => day.Passed),
-            [.. sums.Days.OrderBy(DayOf).Select(static day => new ReportDayView(DayOf(day), day.Messages, day.Passed))],
-            [
-                .. sums.Sources.Select(static one =>
-                    new ReportSourceView(one.Source, one.Name, one.Messages, one.Passed, one.PassedByDkim)),
-            ],
-            [.. sums.Tls.Select(static row => new TlsResultView(row.Outcome, row.Name, row.Source, row.Total))],
-            [
-                .. sums.Newest.Select(static one => new ArrivedReportView(
-                    one.Kind.ToString().ToLowerInvariant(), one.Received, one.Begins, one.Reporter,
-                    one.Signer is "" ? null : one.Signer, one.Problem is "" ? null : one.Problem)),
-            ]);
+            address, isSafe, advice, sums.Days.Sum(static day => day.Messages), sums.Days.Sum(static day => day.Passed),
+            [.. days], [.. sources], [.. tls], [.. newest]);
     }
 }

@@ -20,6 +20,9 @@ internal sealed class PoolOperations(SourcePoolStore store, PoolNodes nodes, Out
     private const int NameLengthMax = 63;
     private const int UsersShownMax = 20;
 
+    /// <summary>IPv4 addresses from 224.0.0.0 on are multicast or reserved.</summary>
+    private const int MulticastFirstByte = 224;
+
     public static bool IsName(string name) =>
         name is { Length: > 0 and <= NameLengthMax } and not (SendingSetting.None or SendingText.Inherit)
         && char.IsAsciiLetterOrDigit(name[0])
@@ -38,14 +41,31 @@ internal sealed class PoolOperations(SourcePoolStore store, PoolNodes nodes, Out
         return page.Of(await ViewAsync([.. pools], cancellationToken), static view => view, static view => view.Name);
     }
 
-    public async Task<Outcome<string[]>> ListNamesAsync(Caller caller, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadHost) is { } denied ? denied
-        : (await store.ListAsync(cancellationToken)).Select(static pool => pool.Name).ToArray();
+    public async Task<Outcome<string[]>> ListNamesAsync(Caller caller, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadHost) is { } denied)
+        {
+            return denied;
+        }
 
-    public async Task<Outcome<PoolView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadHost) is { } denied ? denied
-        : await FindAsync(name, cancellationToken) is not { } pool ? Refusal.NotFound("pool", name)
-        : (await ViewAsync([pool], cancellationToken))[0];
+        var pools = await store.ListAsync(cancellationToken);
+        return pools.Select(static pool => pool.Name).ToArray();
+    }
+
+    public async Task<Outcome<PoolView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadHost) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await FindAsync(name, cancellationToken) is not { } pool)
+        {
+            return Refusal.NotFound("pool", name);
+        }
+
+        return (await ViewAsync([pool], cancellationToken))[0];
+    }
 
     /// <summary>Adds a pool or replaces its addresses. An address may be added before a node has it.</summary>
     public async Task<Outcome<PoolView>> SetAsync(
@@ -62,13 +82,15 @@ internal sealed class PoolOperations(SourcePoolStore store, PoolNodes nodes, Out
             return parsed.Refusal;
         }
 
-        var (pool, old) = (parsed.Value, await FindAsync(name, cancellationToken));
+        var pool = parsed.Value;
+        var old = await FindAsync(name, cancellationToken);
         if (pool != old)
         {
             using var audit = caller.Audit("pool.set", null, pool.Name).Set("addresses", TextOf(old), TextOf(pool));
-            if (Refusal.From(
-                await store.SetAsync(pool, cancellationToken), "pool", name,
-                $"All pools together can have {SourcePoolStore.AddressesMax} addresses.") is { } refusal)
+            var change = await store.SetAsync(pool, cancellationToken);
+            var refusal = Refusal.From(
+                change, "pool", name, $"All pools together can have {SourcePoolStore.AddressesMax} addresses.");
+            if (refusal is not null)
             {
                 return refusal;
             }
@@ -125,8 +147,7 @@ internal sealed class PoolOperations(SourcePoolStore store, PoolNodes nodes, Out
             }
 
             var heloName = helo.Trim().TrimEnd('.');
-            if (!heloName.Contains('.') || MailAddressText.DomainFault(heloName) is not null
-                || IPAddress.TryParse(heloName, out _))
+            if (!IsFullyQualified(heloName))
             {
                 return Refusal.Invalid(
                     "The list of addresses",
@@ -142,14 +163,30 @@ internal sealed class PoolOperations(SourcePoolStore store, PoolNodes nodes, Out
         return new SourcePool(name, [.. sources.Values]);
     }
 
+    private static bool IsFullyQualified(string name) =>
+        name.Contains('.') && MailAddressText.DomainFault(name) is null && !IPAddress.TryParse(name, out _);
+
     /// <summary>Refuses forms such as "10.1" and "010.0.0.1", which the parser would read as other addresses.</summary>
-    private static IPAddress? ParseAddress(string text) =>
-        IPAddress.TryParse(text is ['[', .. var inner, ']'] ? inner : text, out var address)
-        && (address.AddressFamily == AddressFamily.InterNetwork
-            ? address.ToString() == text && address.GetAddressBytes()[0] is > 0 and < 224
-            : address is { IsIPv6Multicast: false, IsIPv6LinkLocal: false, IsIPv4MappedToIPv6: false, ScopeId: 0 }
-                && !address.Equals(IPAddress.IPv6Any) && !text.Contains("]:", StringComparison.Ordinal))
-            ? address : null;
+    private static IPAddress? ParseAddress(string text)
+    {
+        var withoutBrackets = text is ['[', .. var inner, ']'] ? inner : text;
+        if (!IPAddress.TryParse(withoutBrackets, out var address))
+        {
+            return null;
+        }
+
+        if (address.AddressFamily == AddressFamily.InterNetwork)
+        {
+            var isCanonical = address.ToString() == text;
+            var isUnicast = address.GetAddressBytes()[0] is > 0 and < MulticastFirstByte;
+            return isCanonical && isUnicast ? address : null;
+        }
+
+        var isUsableSource = !address.Equals(IPAddress.IPv6Any)
+            && address is { IsIPv6Multicast: false, IsIPv6LinkLocal: false, IsIPv4MappedToIPv6: false, ScopeId: 0 };
+        var hasPort = text.Contains("]:", StringComparison.Ordinal);
+        return isUsableSource && !hasPort ? address : null;
+    }
 
     private async Task<SourcePool?> FindAsync(string name, CancellationToken cancellationToken) =>
         (await store.ListAsync(cancellationToken))
@@ -164,10 +201,9 @@ internal sealed class PoolOperations(SourcePoolStore store, PoolNodes nodes, Out
             var addresses = pool.Addresses.Select(one => new PoolAddressView(
                 one.Address.ToString(), one.HeloName, [.. having[one.Address.ToString()]])).ToList();
             var uses = await store.ListAssignmentsAsync(pool.Name, UsersShownMax, cancellationToken);
-            views.Add(new(
-                pool.Name, addresses,
-                [.. uses.Select(static use => use.IsForForwards ? $"{use.Owner} (forwards)" : use.Owner)],
-                await store.CountAssignmentsAsync(pool.Name, cancellationToken), ProblemOf(addresses, silent)));
+            var owners = uses.Select(static use => use.IsForForwards ? $"{use.Owner} (forwards)" : use.Owner);
+            var count = await store.CountAssignmentsAsync(pool.Name, cancellationToken);
+            views.Add(new(pool.Name, addresses, [.. owners], count, ProblemOf(addresses, silent)));
         }
 
         return views.DrainToImmutable();
@@ -176,12 +212,25 @@ internal sealed class PoolOperations(SourcePoolStore store, PoolNodes nodes, Out
     private string? ProblemOf(List<PoolAddressView> addresses, string[] silent)
     {
         string[] missing = [.. addresses.Where(static one => one.Nodes.Count == 0).Select(static one => one.Address)];
-        return missing.Length == 0 ? null
-            : $"No running node can send from {string.Join(", ", missing)}. "
-            + (missing.Length == addresses.Count
-                ? "The pool's mail waits in the queue until a node has one of its addresses."
-                : "The pool's other addresses are used.")
-            + (options.IsOn ? "" : " Outbound.Enabled is false.")
-            + (silent.Length == 0 ? "" : $" These nodes did not answer: {string.Join(", ", silent)}.");
+        if (missing.Length == 0)
+        {
+            return null;
+        }
+
+        var problem = $"No running node can send from {string.Join(", ", missing)}. ";
+        problem += missing.Length == addresses.Count
+            ? "The pool's mail waits in the queue until a node has one of its addresses."
+            : "The pool's other addresses are used.";
+        if (!options.IsOn)
+        {
+            problem += " Outbound.Enabled is false.";
+        }
+
+        if (silent.Length > 0)
+        {
+            problem += $" These nodes did not answer: {string.Join(", ", silent)}.";
+        }
+
+        return problem;
     }
 }

@@ -88,7 +88,15 @@ internal sealed class QueueOperations(
                 return new QueueChangeView(0);
             }
 
-            await (isHeld ? writes.HoldAsync(caller, [row]) : writes.ReleaseAsync(caller, [row]));
+            if (isHeld)
+            {
+                await writes.HoldAsync(caller, [row]);
+            }
+            else
+            {
+                await writes.ReleaseAsync(caller, [row]);
+            }
+
             return new QueueChangeView(1);
         }, cancellationToken);
 
@@ -100,11 +108,19 @@ internal sealed class QueueOperations(
             return new QueueChangeView(1);
         }, cancellationToken);
 
-    public async Task<Outcome<RetriedView>> RetryAllAsync(Caller caller, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ChangeHost) is { } denied ? denied : new RetriedView(await ChangeAllAsync(
+    public async Task<Outcome<RetriedView>> RetryAllAsync(Caller caller, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
+        var retried = await ChangeAllAsync(
             after => spool.ListAsync(new SpoolFilter(), after, RowsPerCommit, cancellationToken),
             static row => row.Remote is not { IsHeld: true } && !WaitingForwards.IsMarked(row),
-            rows => writes.MakeDueAsync(caller, rows)));
+            rows => writes.MakeDueAsync(caller, rows));
+        return new RetriedView(retried);
+    }
 
     /// <param name="user">The sender whose held messages are released, or null for all senders.</param>
     public Task<Outcome<QueueChangeView>> ReleaseAllAsync(
@@ -153,16 +169,36 @@ internal sealed class QueueOperations(
         row.NextAttempt < row.Queued ? row.Queued : row.NextAttempt,
         row.LastError,
         row.Remote?.Queue.Domain,
-        row.Remote is not { IsHeld: true } held ? null
-            : row.Traits.HasFlag(MessageTraits.Junk) ? "junk"
-            : (held.Marks & SpoolMarks.HeldByOperator) != 0 ? "operator" : "limit");
+        HoldReasonOf(row));
+
+    private static string? HoldReasonOf(SpoolRow row)
+    {
+        if (row.Remote is not { IsHeld: true } held)
+        {
+            return null;
+        }
+
+        if (row.Traits.HasFlag(MessageTraits.Junk))
+        {
+            return "junk";
+        }
+
+        return held.Marks.HasFlag(SpoolMarks.HeldByOperator) ? "operator" : "limit";
+    }
 
     private async Task<Outcome<QueueChangeView>> ChangeHeldAsync(
-        Caller caller, string? user, Func<ImmutableArray<SpoolRow>, Task> change,
-        CancellationToken cancellationToken) =>
-        caller.Require(Permission.ChangeHost) is { } denied ? denied : new QueueChangeView(await ChangeAllAsync(
+        Caller caller, string? user, Func<ImmutableArray<SpoolRow>, Task> change, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
+        var changed = await ChangeAllAsync(
             after => outbound.ListMarkedAsync(Held, user, after, RowsPerCommit, cancellationToken),
-            static _ => true, change));
+            static _ => true, change);
+        return new QueueChangeView(changed);
+    }
 
     private async Task<DomainTrouble?> DomainFailureAsync(SpoolRow row, CancellationToken cancellationToken) =>
         (await failures.FindAsync([row], cancellationToken)).GetValueOrDefault(row.Id.Value);
@@ -170,10 +206,24 @@ internal sealed class QueueOperations(
     private async Task<Outcome<T>> WithRowAsync<T>(
         Caller caller, Permission permission, string id, Func<SpoolRow, Task<Outcome<T>>> action,
         CancellationToken cancellationToken)
-        where T : class =>
-        caller.Require(permission) is { } denied ? denied
-        : long.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            && await spool.FindAsync(new SpoolId(number), cancellationToken)
-                is { Remote: not { IsQuarantined: true } } row ? await action(row)
-        : Refusal.NotFound("queued message", id);
+        where T : class
+    {
+        if (caller.Require(permission) is { } denied)
+        {
+            return denied;
+        }
+
+        if (!long.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+        {
+            return Refusal.NotFound("queued message", id);
+        }
+
+        var found = await spool.FindAsync(new SpoolId(number), cancellationToken);
+        if (found is not { } row || row.Remote is { IsQuarantined: true })
+        {
+            return Refusal.NotFound("queued message", id);
+        }
+
+        return await action(row);
+    }
 }

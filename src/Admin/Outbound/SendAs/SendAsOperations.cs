@@ -18,10 +18,11 @@ internal sealed class SendAsOperations(
         lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).Validate(() => page.Fault)
         .RunAsync<Page<SendAsView>>(async user =>
         {
+            var all = await store.ListGrantsAsync(user.Id, cancellationToken);
+            var grants = all.Where(grant => string.CompareOrdinal(grant.Address, page.After) > 0)
+                .OrderBy(static grant => grant.Address, StringComparer.Ordinal).Take(page.RowsToRead);
             var rows = ImmutableArray.CreateBuilder<SendAsView>();
-            foreach (var grant in (await store.ListGrantsAsync(user.Id, cancellationToken))
-                .Where(grant => string.CompareOrdinal(grant.Address, page.After) > 0)
-                .OrderBy(static grant => grant.Address, StringComparer.Ordinal).Take(page.RowsToRead))
+            foreach (var grant in grants)
             {
                 rows.Add(await ViewAsync(user, grant, cancellationToken));
             }
@@ -32,8 +33,14 @@ internal sealed class SendAsOperations(
     public Task<Outcome<SendAsView>> FindAsync(
         Caller caller, string address, string sender, CancellationToken cancellationToken) =>
         lookup.User(caller, Permission.ReadMailbox, address, cancellationToken).RunAsync<SendAsView>(async user =>
-            await FindGrantAsync(user, sender, cancellationToken) is not { } grant ? Refusal.NotFound("grant", sender)
-            : await ViewAsync(user, grant, cancellationToken));
+        {
+            if (await FindGrantAsync(user, sender, cancellationToken) is not { } grant)
+            {
+                return Refusal.NotFound("grant", sender);
+            }
+
+            return await ViewAsync(user, grant, cancellationToken);
+        });
 
     /// <summary>
     /// The address must be in a domain of the user's tenant. The host may also grant one whose domain is not hosted.
@@ -48,7 +55,8 @@ internal sealed class SendAsOperations(
             }
 
             var domain = await directory.FindDomainAsync(name, cancellationToken);
-            if (domain is null ? !caller.IsHost : domain.Tenant != user.Tenant)
+            var mayGrant = domain is null ? caller.IsHost : domain.Tenant == user.Tenant;
+            if (!mayGrant)
             {
                 return Refusal.Invalid("The sender address", $"{name} is not a domain of the user's tenant.");
             }
@@ -90,9 +98,8 @@ internal sealed class SendAsOperations(
     private async Task<SendAsView> ViewAsync(AccountRecord user, SendAsGrant grant, CancellationToken cancellationToken)
     {
         var name = grant.Address[(grant.Address.LastIndexOf('@') + 1)..];
-        return new(
-            grant.Address,
-            await directory.FindDomainAsync(name, cancellationToken) is { } domain
-                ? domain.Tenant == user.Tenant : grant.IsExternal);
+        var domain = await directory.FindDomainAsync(name, cancellationToken);
+        var isInEffect = domain is null ? grant.IsExternal : domain.Tenant == user.Tenant;
+        return new(grant.Address, isInEffect);
     }
 }

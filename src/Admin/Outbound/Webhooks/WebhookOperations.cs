@@ -29,8 +29,18 @@ internal sealed class WebhookOperations(
         }
 
         var scope = await lookup.FindScopeAsync(caller, tenant, cancellationToken);
-        return scope.IsRefused ? scope.Refusal : !page.TryAfterNumber(out var after) ? PageRequest.InvalidAfter
-            : page.Of(await store.ListAsync(scope.Value.Id, after, page.RowsToRead, cancellationToken), View, IdOf);
+        if (scope.IsRefused)
+        {
+            return scope.Refusal;
+        }
+
+        if (!page.TryAfterNumber(out var after))
+        {
+            return PageRequest.InvalidAfter;
+        }
+
+        var webhooks = await store.ListAsync(scope.Value.Id, after, page.RowsToRead, cancellationToken);
+        return page.Of(webhooks, View, IdOf);
     }
 
     public async Task<Outcome<WebhookView>> AddAsync(
@@ -47,13 +57,13 @@ internal sealed class WebhookOperations(
             return scope.Refusal;
         }
 
-        if (!Uri.TryCreate(request.Url?.Trim(), UriKind.Absolute, out var url) || url.AbsoluteUri.Length > UrlLengthMax
-            || url is not { Scheme: "http" or "https", UserInfo: "", Fragment: "", Port: > 0 })
+        if (ParseUrl(request.Url) is not { } url)
         {
             return Refusal.Invalid("The URL", "Use an http or https URL without a password or a fragment.");
         }
 
-        if (scope.Value.Id is not null && client.Guard.FindObstacle(url) is { } obstacle)
+        var isOfTenant = scope.Value.Id is not null;
+        if (isOfTenant && client.Guard.FindObstacle(url) is { } obstacle)
         {
             return Refusal.Invalid("The URL", obstacle);
         }
@@ -63,21 +73,29 @@ internal sealed class WebhookOperations(
             return Refusal.Invalid("The list of events", $"Choose from {string.Join(", ", EventTypes)}.");
         }
 
-        caller.Warn(url.Scheme == "http" ? "Without https, the addresses in the events can be read on the way." : null);
-        var (secret, now) = (WebhookSignature.NewSecret(), time.GetUtcNow());
+        if (url.Scheme == "http")
+        {
+            caller.Warn("Without https, the addresses in the events can be read on the way.");
+        }
+
+        var secret = WebhookSignature.NewSecret();
+        var now = time.GetUtcNow();
         var added = new Webhook(0, scope.Value.Id, scope.Value.Name, url.AbsoluteUri, events, now, true, "", 0);
         using var audit = Audit(caller, "webhook.add", added).Set("events", null, View(added).Events);
-        return await store.AddAsync(added.Tenant, added.Url, events, secret, now, cancellationToken) is { } id
-            ? View(added with { Id = id }) with { Secret = WebhookSignature.TextOf(secret) }
-            : Refusal.Full("Too many webhooks", $"The limit is {WebhookStore.PerOwnerMax}. Remove one first.");
+        if (await store.AddAsync(added.Tenant, added.Url, events, secret, now, cancellationToken) is not { } id)
+        {
+            return Refusal.Full("Too many webhooks", $"The limit is {WebhookStore.PerOwnerMax}. Remove one first.");
+        }
+
+        return View(added with { Id = id }) with { Secret = WebhookSignature.TextOf(secret) };
     }
 
     public Task<Outcome<WebhookView>> ShowAsync(Caller caller, string id, CancellationToken cancellationToken) =>
         Find(caller, Permission.ReadAccess, id, cancellationToken).RunAsync<WebhookView>(async webhook =>
-            View(webhook) with
-            {
-                Deliveries = [.. (await store.ListNewestEventsAsync(webhook.Id, cancellationToken)).Select(View)],
-            });
+        {
+            var newest = await store.ListNewestEventsAsync(webhook.Id, cancellationToken);
+            return View(webhook) with { Deliveries = [.. newest.Select(View)] };
+        });
 
     public Task<Refusal?> SetEnabledAsync(Caller caller, string id, bool isOn, CancellationToken cancellationToken) =>
         Find(caller, Permission.ChangeTenant, id, cancellationToken).RunAsync(async webhook =>
@@ -121,12 +139,35 @@ internal sealed class WebhookOperations(
     private static AuditScope Audit(Caller caller, string action, Webhook webhook) =>
         caller.Audit(action, webhook.Tenant, new Uri(webhook.Url).Authority);
 
+    private static Uri? ParseUrl(string? text)
+    {
+        if (!Uri.TryCreate(text?.Trim(), UriKind.Absolute, out var url) || url.AbsoluteUri.Length > UrlLengthMax)
+        {
+            return null;
+        }
+
+        return url is { Scheme: "http" or "https", UserInfo: "", Fragment: "", Port: > 0 } ? url : null;
+    }
+
     /// <returns>Null if a name is unknown.</returns>
-    private static EventKinds? ReadEvents(string[]? names) => (names is null or [] ? EventTypes : names)
-        .Select(static name => WebhookEvent.Names
-            .Where(each => each.Name.Equals(name?.Trim(), StringComparison.OrdinalIgnoreCase))
-            .Select(static each => (EventKinds?)each.Kind).FirstOrDefault())
-        .Aggregate(static (all, one) => all | one);
+    private static EventKinds? ReadEvents(string[]? names)
+    {
+        var wanted = names is null or [] ? EventTypes : names;
+        var all = EventKinds.None;
+        foreach (var name in wanted)
+        {
+            var kind = WebhookEvent.Names
+                .FirstOrDefault(each => each.Name.Equals(name?.Trim(), StringComparison.OrdinalIgnoreCase)).Kind;
+            if (kind == EventKinds.None)
+            {
+                return null;
+            }
+
+            all |= kind;
+        }
+
+        return all;
+    }
 
     private static string IdOf(Webhook webhook) => webhook.Id.ToString(CultureInfo.InvariantCulture);
 
@@ -136,14 +177,28 @@ internal sealed class WebhookOperations(
         webhook.Created, webhook.IsEnabled, webhook.Problem.Length > 0 ? webhook.Problem : null, webhook.Failures);
 
     private static WebhookEventView View(QueuedEvent queued) => new(
-        WebhookSender.IdOf(queued), queued.Type, queued.Created,
-        queued.IsDelivered ? "delivered" : queued.Due is null ? "failed" : "pending", queued.Attempts, queued.Attempted,
+        WebhookSender.IdOf(queued), queued.Type, queued.Created, StateOf(queued), queued.Attempts, queued.Attempted,
         queued.Attempts > 0 ? queued.Outcome : null);
 
+    private static string StateOf(QueuedEvent queued) => queued switch
+    {
+        { IsDelivered: true } => "delivered",
+        { Due: null } => "failed",
+        _ => "pending",
+    };
+
     private GuardedLookup<Webhook> Find(
-        Caller caller, Permission permission, string id, CancellationToken cancellationToken) => new(
-        caller.Require(permission), Kind, id,
-        async () => long.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            && await store.FindAsync(number, cancellationToken) is { } found && caller.Manages(found.Tenant)
-            ? found : null);
+        Caller caller, Permission permission, string id, CancellationToken cancellationToken) =>
+        new(caller.Require(permission), Kind, id, () => FindManagedAsync(caller, id, cancellationToken));
+
+    private async ValueTask<Webhook?> FindManagedAsync(Caller caller, string id, CancellationToken cancellationToken)
+    {
+        if (!long.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+        {
+            return null;
+        }
+
+        var found = await store.FindAsync(number, cancellationToken);
+        return found is not null && caller.Manages(found.Tenant) ? found : null;
+    }
 }
