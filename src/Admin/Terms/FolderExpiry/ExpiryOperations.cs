@@ -12,9 +12,20 @@ internal sealed class ExpiryOperations(CallerDirectory lookup, FolderExpiryStore
     /// <param name="days">Null for "none".</param>
     public static bool TryParseDays(string text, out int? days)
     {
-        var isValid = LimitText.TryDays(text, FolderExpiryDays.Max, out var value) && value is not null;
-        days = isValid && value > 0 ? (int)value : null;
-        return isValid;
+        days = null;
+
+        // The value is null for "inherit", which a tenant cannot choose here.
+        if (!LimitText.TryDays(text, FolderExpiryDays.Max, out var value) || value is null)
+        {
+            return false;
+        }
+
+        if (value > 0)
+        {
+            days = (int)value;
+        }
+
+        return true;
     }
 
     public Task<Outcome<ExpiryView>> FindAsync(Caller caller, string name, CancellationToken cancellationToken) =>
@@ -30,16 +41,21 @@ internal sealed class ExpiryOperations(CallerDirectory lookup, FolderExpiryStore
         {
             var old = await store.ReadAsync(tenant.Id, cancellationToken);
             var (trash, junk) = old;
-            var wrong = change.Trash is not null && !TryParseDays(change.Trash, out trash) ? "Trash"
-                : change.Junk is not null && !TryParseDays(change.Junk, out junk) ? "Junk" : null;
-            if (wrong is not null)
+            if (change.Trash is not null && !TryParseDays(change.Trash, out trash))
             {
-                return Refusal.Invalid($"The expiry of {wrong}", $"Use {Forms}.");
+                return InvalidExpiry("Trash");
+            }
+
+            if (change.Junk is not null && !TryParseDays(change.Junk, out junk))
+            {
+                return InvalidExpiry("Junk");
             }
 
             using var audit = caller.Audit("tenant.expiry", tenant.Id, tenant.Name)
                 .Set("trashDays", old.Trash, trash).Set("junkDays", old.Junk, junk);
             await store.SetAsync(tenant.Id, new(trash, junk), cancellationToken);
-            return (Refusal?)null;
+            return null;
         });
+
+    private static Refusal InvalidExpiry(string folder) => Refusal.Invalid($"The expiry of {folder}", $"Use {Forms}.");
 }

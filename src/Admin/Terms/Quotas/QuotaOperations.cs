@@ -27,8 +27,15 @@ internal sealed class QuotaOperations(
 
     public static string NameOf(QuotaLevel level) => level.ToString().ToLowerInvariant();
 
-    public static long? Percent(long? used, EffectiveLimits limits) =>
-        used is { } octets && limits.Storage.Value is { } storage ? StorageText.Percent(octets, storage) : null;
+    public static long? Percent(long? used, EffectiveLimits limits)
+    {
+        if (used is null || limits.Storage.Value is not { } storage)
+        {
+            return null;
+        }
+
+        return StorageText.Percent(used.Value, storage);
+    }
 
     public async Task<Outcome<QuotaView>> FindAsync(
         Caller caller, QuotaLevel level, string name, CancellationToken cancellationToken)
@@ -38,15 +45,25 @@ internal sealed class QuotaOperations(
             return denied;
         }
 
-        if (await TargetAsync(caller, level, name, cancellationToken) is not { } target
-            || await store.FindAsync(target.Limits, cancellationToken) is not { } levels)
+        if (await TargetAsync(caller, level, name, cancellationToken) is not { } target)
+        {
+            return Refusal.NotFound(NameOf(level), name);
+        }
+
+        if (await store.FindAsync(target.Limits, cancellationToken) is not { } levels)
         {
             return Refusal.NotFound(NameOf(level), name);
         }
 
         var limits = quotas.ByParty(levels);
-        long? used = levels.Id is { } mailbox ? await store.UsedOctetsAsync(mailbox, cancellationToken) : null;
-        var retention = quotas.ByParty(await parties.WithoutExceptionsAsync(levels, cancellationToken)).Retention;
+        long? used = null;
+        if (levels.Id is { } mailbox)
+        {
+            used = await store.UsedOctetsAsync(mailbox, cancellationToken);
+        }
+
+        var withoutExceptions = await parties.WithoutExceptionsAsync(levels, cancellationToken);
+        var retention = quotas.ByParty(withoutExceptions).Retention;
         var inForce = KeptRetention.InForceOf(retention, limits.Retention);
         return new QuotaView(
             levels.Name, View(limits.Storage), View(limits.Warning), View(retention, inForce), used,
@@ -105,12 +122,24 @@ internal sealed class QuotaOperations(
 
     private static string NameOf(LimitLevel level) => level.ToString().ToLowerInvariant();
 
+    private static LimitLevel LimitLevelOf(QuotaLevel level) => level switch
+    {
+        QuotaLevel.Tenant => LimitLevel.Tenant,
+        QuotaLevel.Domain => LimitLevel.Domain,
+        _ => LimitLevel.Mailbox,
+    };
+
     private static LimitView View(PartyLimit limit) => View(limit, limit.InForce);
 
     private static LimitView View(PartyLimit limit, PartyValue inForce)
     {
         var view = new LimitView(inForce.Limit.Value, NameOf(inForce.Level));
-        return limit.OfTenant.Value is null ? view : view with
+        if (limit.OfTenant.Value is null)
+        {
+            return view;
+        }
+
+        return view with
         {
             SetBy = inForce.Party.Name(),
             HostValue = limit.OfHost.Limit.Value,
@@ -124,17 +153,16 @@ internal sealed class QuotaOperations(
         Caller caller, QuotaLevel level, string name, NewLimits asked, bool isWhole, bool mayShorten,
         CancellationToken cancellationToken)
     {
-        var at = level switch
+        var permission = level == QuotaLevel.Tenant ? Permission.ChangeHost : Permission.ChangeTenant;
+        if (caller.Require(permission) is { } denied)
         {
-            QuotaLevel.Tenant => LimitLevel.Tenant,
-            QuotaLevel.Domain => LimitLevel.Domain,
-            _ => LimitLevel.Mailbox,
-        };
-        var change = new LimitChange(caller.Party, at, asked, isWhole);
-        if ((caller.Require(level == QuotaLevel.Tenant ? Permission.ChangeHost : Permission.ChangeTenant)
-            ?? change.Parse()) is { } refusal)
+            return denied;
+        }
+
+        var change = new LimitChange(caller.Party, LimitLevelOf(level), asked, isWhole);
+        if (change.Parse() is { } invalid)
         {
-            return refusal;
+            return invalid;
         }
 
         if (await TargetAsync(caller, level, name, cancellationToken) is not { } target)
@@ -143,45 +171,86 @@ internal sealed class QuotaOperations(
         }
 
         using var audit = new AuditScope(caller.Actor, "quota.set", target.Tenant, target.Name, target.Account);
-        if (await parties.ChangeAsync(
-                target.Limits, quotas.ByParty, limits => change.Apply(limits, mayShorten, audit), cancellationToken)
-            == DirectoryChange.NotFound || change.Refusal is not null)
+        var result = await parties.ChangeAsync(
+            target.Limits, quotas.ByParty, limits => change.Apply(limits, mayShorten, audit), cancellationToken);
+        if (change.Refusal is { } refusal)
         {
-            return change.Refusal ?? Refusal.NotFound(NameOf(level), name);
+            return refusal;
         }
 
-        change.Warnings.ForEach(caller.Warn);
-        if (level == QuotaLevel.Mailbox)
+        if (result == DirectoryChange.NotFound)
         {
-            return null;
+            return Refusal.NotFound(NameOf(level), name);
         }
 
-        if (caller.IsHost && (asked.Retention is not null || change.ChangesRetention))
+        foreach (var warning in change.Warnings)
         {
-            RetentionWarnings.Warn(caller, await parties.ListOwnAsync(target.Limits, cancellationToken), at);
+            caller.Warn(warning);
         }
-        else if (change is { ChangesRetention: true, Days: > 0 and var days }
-            && await parties.HasLongerRetentionAsync(target.Name, days, cancellationToken))
+
+        if (level != QuotaLevel.Mailbox)
         {
-            caller.Warn(
-                "Some mailboxes keep a longer retention time that the host has set. Shorten it for each of them.");
+            await WarnOfOtherRetentionsAsync(caller, level, target, asked, change, cancellationToken);
         }
 
         return null;
     }
 
+    /// <summary>Tells the caller where the other party's retention times apply instead of the new default.</summary>
+    private async Task WarnOfOtherRetentionsAsync(
+        Caller caller, QuotaLevel level, Target target, NewLimits asked, LimitChange change,
+        CancellationToken cancellationToken)
+    {
+        var concernsRetention = asked.Retention is not null || change.ChangesRetention;
+        if (caller.IsHost && concernsRetention)
+        {
+            var own = await parties.ListOwnAsync(target.Limits, cancellationToken);
+            RetentionWarnings.Warn(caller, own, LimitLevelOf(level));
+            return;
+        }
+
+        var setsNewDays = change.ChangesRetention && change.Days > 0;
+        if (!setsNewDays)
+        {
+            return;
+        }
+
+        if (await parties.HasLongerRetentionAsync(target.Name, change.Days!.Value, cancellationToken))
+        {
+            caller.Warn(
+                "Some mailboxes keep a longer retention time that the host has set. Shorten it for each of them.");
+        }
+    }
+
     /// <summary>Uses the stored name, because the caller may have written a domain in its other IDN form.</summary>
     private async ValueTask<Target?> TargetAsync(
-        Caller caller, QuotaLevel level, string name, CancellationToken cancellationToken) => level switch
+        Caller caller, QuotaLevel level, string name, CancellationToken cancellationToken)
+    {
+        switch (level)
         {
-            QuotaLevel.Tenant when await lookup.FindTenantAsync(caller, name, cancellationToken) is { } tenant =>
-                new(new LimitTarget.Tenant(tenant.Name), tenant.Name, tenant.Id, null),
-            QuotaLevel.Domain when await lookup.FindDomainAsync(caller, name, cancellationToken) is { } domain =>
-                new(new LimitTarget.Domain(domain.Name), domain.Name, domain.Tenant, null),
-            QuotaLevel.Mailbox when await lookup.FindUserAsync(caller, name, cancellationToken) is { } user =>
-                new(new LimitTarget.Account(user.LocalPart, user.DomainName), user.Address, user.Tenant, user.Id),
-            _ => null,
-        };
+            case QuotaLevel.Tenant:
+                var tenant = await lookup.FindTenantAsync(caller, name, cancellationToken);
+                return tenant is null ? null : Target.Of(tenant);
+            case QuotaLevel.Domain:
+                var domain = await lookup.FindDomainAsync(caller, name, cancellationToken);
+                return domain is null ? null : Target.Of(domain);
+            case QuotaLevel.Mailbox:
+                var user = await lookup.FindUserAsync(caller, name, cancellationToken);
+                return user is null ? null : Target.Of(user);
+            default:
+                return null;
+        }
+    }
 
-    private sealed record Target(LimitTarget Limits, string Name, TenantId Tenant, AccountId? Account);
+    private sealed record Target(LimitTarget Limits, string Name, TenantId Tenant, AccountId? Account)
+    {
+        public static Target Of(TenantState tenant) =>
+            new(new LimitTarget.Tenant(tenant.Name), tenant.Name, tenant.Id, Account: null);
+
+        public static Target Of(DomainRecord domain) =>
+            new(new LimitTarget.Domain(domain.Name), domain.Name, domain.Tenant, Account: null);
+
+        public static Target Of(AccountRecord user) =>
+            new(new LimitTarget.Account(user.LocalPart, user.DomainName), user.Address, user.Tenant, user.Id);
+    }
 }

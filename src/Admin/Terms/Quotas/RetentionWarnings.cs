@@ -14,14 +14,16 @@ internal static class RetentionWarnings
     /// <param name="level">The level of the default.</param>
     public static void Warn(Caller caller, OwnRetentions own, LimitLevel level)
     {
-        if (NamesOf(own.Longer) is [_, ..] longer)
+        var longer = NamesOf(own.Longer);
+        if (longer.Length > 0)
         {
             caller.Warn($"The tenant's longer retention times stay in force for {NameList.Write(longer)}. "
                 + "To shorten them, see \"mailcluster quota enforce\".");
         }
 
         var below = own.All.Where(row => row.Time.Level != level && row.Enforced.Party == Party.Tenant);
-        if (NamesOf(below) is [_, ..] shorter)
+        var shorter = NamesOf(below);
+        if (shorter.Length > 0)
         {
             caller.Warn($"The tenant's shorter retention times stay in force for {NameList.Write(shorter)}, because "
                 + "the stricter value applies.");
