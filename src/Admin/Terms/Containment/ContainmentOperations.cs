@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using MailCluster.Actors.Sharing;
+using MailCluster.Actors.Storage;
 using MailCluster.Admin.Accounts.AutoReplies;
 using MailCluster.Admin.Accounts.Forwarding;
 using MailCluster.Admin.Filters.Sieve;
@@ -21,47 +22,23 @@ internal sealed class ContainmentOperations(
 {
     private const int ShownMax = 100;
     private const int RowsPerCommit = 500;
+    private const int RandomPasswordLength = 64;
 
     public Task<Outcome<ContainmentView>> FindAsync(Caller caller, string address, CancellationToken cancel) =>
-        lookup.User(caller, Permission.ReadTenant, address, cancel).RunAsync<ContainmentView>(async user =>
-        {
-            var targets = await forwarding.FindAsync(caller, address, cancel);
-            var scripts = await sieve.ListAsync(caller, new(address), cancel);
-            var reply = await replies.FindAsync(caller, address, cancel);
-            if ((targets.Refusal ?? scripts.Refusal ?? reply.Refusal) is { } refusal)
-            {
-                return refusal;
-            }
-
-            var queued = await store.ListQueuedAsync(user, default, ShownMax + 1, cancel);
-            var elsewhere = await setUp.ListAsync(user, cancel);
-
-            // A script that a colleague has saved since, or that is older than the record, may be the thief's too.
-            var others = (await setUp.ListOutboundAsync(user.Tenant, Grantee.Of(user.Id), cancel))
-                .ExceptBy(elsewhere.Select(KeyOf), KeyOf);
-            return new ContainmentView(
-                user.IsContained, user.DirectoryKey is not null, targets.Value!.Targets, scripts.Value!.Items,
-                reply.Value!.Text.Length > 0, user.HasSecondFactor,
-                [
-                    .. queued.Take(ShownMax).Select(static row => new QueuedCopyView(
-                        row.Envelope.Sender, row.Envelope.Recipient, row.Queued, row.Remote!.ForwardedBy is not null)),
-                ],
-                queued.Length > ShownMax, (await shares.ListGrantsAsync(user.Id.Mailbox, null)).Length)
-            {
-                Elsewhere = [.. elsewhere.Select(SetUpView.Of)],
-                TeamFilters = [.. others.Select(SetUpView.Of)],
-            };
-
-            static (string, string, string) KeyOf(SetUpItem item) => (item.Mailbox, item.Kind, item.Name);
-        });
+        lookup.User(caller, Permission.ReadTenant, address, cancel)
+            .RunAsync(user => DescribeAsync(caller, user, address, cancel));
 
     /// <summary>One commit does it all. Each node ends the user's sessions when it learns of that commit.</summary>
     public Task<Refusal?> ContainAsync(Caller caller, string address, CancellationToken cancel) =>
         lookup.User(caller, Permission.ChangeTenant, address, cancel).RunAsync(async user =>
         {
-            var keys = await hasher.HashAsync(caller, null, RandomNumberGenerator.GetHexString(64), cancel);
-            caller.Warn(user.DirectoryKey is null ? null
-                : "Change the password in the directory before you release the account.");
+            var password = RandomNumberGenerator.GetHexString(RandomPasswordLength);
+            var keys = await hasher.HashAsync(caller, null, password, cancel);
+            if (user.DirectoryKey is not null)
+            {
+                caller.Warn("Change the password in the directory before you release the account.");
+            }
+
             foreach (var same in await administrators.ListAsync(user, cancel))
             {
                 caller.Warn($"This also locks the administrator {same.Name}, and voids the API tokens that they made. "
@@ -76,11 +53,20 @@ internal sealed class ContainmentOperations(
     public Task<Refusal?> ReleaseAsync(Caller caller, string address, CancellationToken cancel) =>
         lookup.User(caller, Permission.ChangeTenant, address, cancel).RunAsync(async user =>
         {
-            var stopped = user.IsContained ? await setUp.ListAsync(user, cancel) : [];
+            SetUpItem[] stopped = [];
+            if (user.IsContained)
+            {
+                stopped = await setUp.ListAsync(user, cancel);
+            }
+
             using var audit = caller.Audit("user.release", user).Set("contained", user.IsContained, false);
             var refusal = Refusal.From(await store.ReleaseAsync(user, caller.IsHost, cancel), "user", address);
-            return refusal is null || caller.IsHost ? caller.WarnIfDone(refusal, "This works again", stopped)
-                : Refusal.Forbidden($"The host has contained {user.Address}, so only the host can release it.");
+            if (refusal is not null && !caller.IsHost)
+            {
+                return Refusal.Forbidden($"The host has contained {user.Address}, so only the host can release it.");
+            }
+
+            return caller.WarnIfDone(refusal, "This works again", stopped);
         });
 
     public Task<Outcome<QueueChangeView>> RemoveQueuedAsync(Caller caller, string address, CancellationToken cancel) =>
@@ -92,13 +78,51 @@ internal sealed class ContainmentOperations(
                 await auditLog.RecordAsync(audit, cancel);
             }
 
-            var (count, after) = (0L, default(SpoolId));
+            var count = 0L;
+            var after = default(SpoolId);
             while (await store.ListQueuedAsync(user, after, RowsPerCommit, cancel) is [.., var last] rows)
             {
                 await queue.RemoveOfUserAsync(caller, user.Id, rows);
-                (count, after) = (count + rows.Length, last.Id);
+                count += rows.Length;
+                after = last.Id;
             }
 
             return new QueueChangeView(count);
         });
+
+    private static (string Mailbox, string Kind, string Name) KeyOf(SetUpItem item) =>
+        (item.Mailbox, item.Kind, item.Name);
+
+    private async Task<Outcome<ContainmentView>> DescribeAsync(
+        Caller caller, AccountRecord user, string address, CancellationToken cancel)
+    {
+        var targets = await forwarding.FindAsync(caller, address, cancel);
+        var scripts = await sieve.ListAsync(caller, new(address), cancel);
+        var reply = await replies.FindAsync(caller, address, cancel);
+        if ((targets.Refusal ?? scripts.Refusal ?? reply.Refusal) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var queued = await store.ListQueuedAsync(user, default, ShownMax + 1, cancel);
+        var shown = queued.Take(ShownMax).Select(static row => new QueuedCopyView(
+            row.Envelope.Sender, row.Envelope.Recipient, row.Queued, row.Remote!.ForwardedBy is not null));
+        var elsewhere = await setUp.ListAsync(user, cancel);
+
+        // A script that a colleague has saved since, or that is older than the record, may be the thief's too.
+        var outbound = await setUp.ListOutboundAsync(user.Tenant, Grantee.Of(user.Id), cancel);
+        var others = outbound.ExceptBy(elsewhere.Select(KeyOf), KeyOf);
+
+        var grants = await shares.ListGrantsAsync(user.Id.Mailbox, null);
+        var isInDirectory = user.DirectoryKey is not null;
+        var hasReply = reply.Value!.Text.Length > 0;
+        var hasMoreQueued = queued.Length > ShownMax;
+        return new ContainmentView(
+            user.IsContained, isInDirectory, targets.Value!.Targets, scripts.Value!.Items, hasReply,
+            user.HasSecondFactor, [.. shown], hasMoreQueued, grants.Length)
+        {
+            Elsewhere = [.. elsewhere.Select(SetUpView.Of)],
+            TeamFilters = [.. others.Select(SetUpView.Of)],
+        };
+    }
 }

@@ -19,11 +19,17 @@ internal sealed class LockOperations(
     /// <summary>Returns the host's messages for the caller, which is all that a locked caller may read.</summary>
     public async Task<string[]> ListOwnMessagesAsync(Caller caller, CancellationToken cancel)
     {
-        string?[] messages =
-        [
-            caller.Tenant is { } tenant ? await store.FindAsync(tenant, cancel) : null,
-            caller.Account is { } user ? await store.FindAsync(user, cancel) : null,
-        ];
+        List<string?> messages = [];
+        if (caller.Tenant is { } tenant)
+        {
+            messages.Add(await store.FindAsync(tenant, cancel));
+        }
+
+        if (caller.Account is { } user)
+        {
+            messages.Add(await store.FindAsync(user, cancel));
+        }
+
         return [.. messages.OfType<string>().Where(static text => text.Length > 0).Distinct()];
     }
 
@@ -39,9 +45,12 @@ internal sealed class LockOperations(
                 await queue.ResumeAsync(tenant.Id, cancel);
             }
 
-            caller.Warn(!tenant.Terms.IsSuspended ? null
-                : $"{tenant.Name} stays {(tenant.Lock == HostLock.Terminated ? "terminated" : "suspended")}, "
-                    + "so its mail is refused.");
+            if (tenant.Terms.IsSuspended)
+            {
+                var state = tenant.Lock == HostLock.Terminated ? "terminated" : "suspended";
+                caller.Warn($"{tenant.Name} stays {state}, so its mail is refused.");
+            }
+
             return null;
         });
 
@@ -50,25 +59,58 @@ internal sealed class LockOperations(
         lookup.User(caller, Permission.ChangeHost, address, cancel).Validate(() => Check(wanted))
         .RunAsync(async user =>
         {
-            var stays = wanted is null && await store.FindAsync(user.Tenant, cancel) is not null;
-            using var audit = caller.Audit(wanted is null ? "user.unlock" : "user.lock", user);
+            var isUnlock = wanted is null;
+            var staysLockedWithTenant = false;
+            if (isUnlock)
+            {
+                staysLockedWithTenant = await store.FindAsync(user.Tenant, cancel) is not null;
+            }
+
+            using var audit = caller.Audit(isUnlock ? "user.unlock" : "user.lock", user);
             await store.SetAsync(user, MessageOf(wanted), audit, cancel);
-            if (wanted is null && !stays)
+            if (isUnlock && !staysLockedWithTenant)
             {
                 await queue.ResumeAsync(user.Tenant, cancel);
             }
 
-            caller.Warn(user.Suspended ? $"{user.Address} stays suspended, so its mail is refused."
-                : stays ? $"{user.Address} stays locked with the tenant." : null);
+            if (user.Suspended)
+            {
+                caller.Warn($"{user.Address} stays suspended, so its mail is refused.");
+            }
+            else if (staysLockedWithTenant)
+            {
+                caller.Warn($"{user.Address} stays locked with the tenant.");
+            }
+
             return null;
         });
 
     private static LockView View(string? message) => new(message is not null, message);
 
-    private static string? MessageOf(NewLock? wanted) => wanted is null ? null : wanted.Message?.Trim() ?? "";
+    /// <summary>Returns null for no lock, and an empty text for a lock without a message.</summary>
+    private static string? MessageOf(NewLock? wanted)
+    {
+        if (wanted is null)
+        {
+            return null;
+        }
 
-    private static Refusal? Check(NewLock? wanted) => MessageOf(wanted) is not { } text ? null
-        : text.Length > HostLockStore.MessageLengthMax || text.Any(char.IsControl)
-            ? Refusal.Invalid("The message", $"Use one line of up to {HostLockStore.MessageLengthMax} characters.")
-        : null;
+        return wanted.Message?.Trim() ?? "";
+    }
+
+    private static Refusal? Check(NewLock? wanted)
+    {
+        if (MessageOf(wanted) is not { } text)
+        {
+            return null;
+        }
+
+        if (text.Length > HostLockStore.MessageLengthMax || text.Any(char.IsControl))
+        {
+            return Refusal.Invalid(
+                "The message", $"Use one line of up to {HostLockStore.MessageLengthMax} characters.");
+        }
+
+        return null;
+    }
 }

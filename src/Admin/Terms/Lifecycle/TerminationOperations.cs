@@ -12,8 +12,10 @@ internal sealed class TerminationOperations(
 {
     public Task<Outcome<TerminationView>> FindAsync(Caller caller, string name, CancellationToken cancel) =>
         lookup.Tenant(caller, Permission.ReadTenant, name, cancel).RunAsync<TerminationView>(async tenant =>
-            await store.FindAsync(tenant.Id, cancel) is { } found
-                ? new TerminationView(true, found.RestorableUntil) : new TerminationView(false, null));
+        {
+            var found = await store.FindAsync(tenant.Id, cancel);
+            return new TerminationView(found is not null, found?.RestorableUntil);
+        });
 
     /// <param name="forGood">Starts the erasure now.</param>
     public Task<Outcome<TerminationView>> TerminateAsync(
@@ -24,7 +26,8 @@ internal sealed class TerminationOperations(
             using var audit = caller.Audit("tenant.terminate", tenant.Id, tenant.Name)
                 .Set("terminated", tenant.Lock == HostLock.Terminated, true).Set("forGood", false, forGood);
             await store.TerminateAsync(tenant.Id, forGood, cancel);
-            return new TerminationView(true, (await store.FindAsync(tenant.Id, cancel))?.RestorableUntil);
+            var found = await store.FindAsync(tenant.Id, cancel);
+            return new TerminationView(true, found?.RestorableUntil);
         });
 
     public Task<Refusal?> RestoreAsync(Caller caller, string name, CancellationToken cancel) =>

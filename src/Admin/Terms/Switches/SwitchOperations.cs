@@ -14,19 +14,27 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
 
     public Task<Outcome<SwitchesView>> FindUserAsync(Caller caller, string address, CancellationToken cancel) =>
         lookup.User(caller, Permission.ReadMailbox, address, cancel).RunAsync<SwitchesView>(async user =>
-            await store.FindAsync(user.Tenant, user, cancel) is { } stored
-                ? View(stored) : Refusal.NotFound("user", address));
+        {
+            var stored = await store.FindAsync(user.Tenant, user, cancel);
+            return stored is null ? Refusal.NotFound("user", address) : View(stored);
+        });
 
     public Task<Outcome<SwitchesView>> FindTenantAsync(Caller caller, string name, CancellationToken cancel) =>
         lookup.Tenant(caller, Permission.ReadTenant, name, cancel).RunAsync<SwitchesView>(async tenant =>
-            await store.FindAsync(tenant.Id, null, cancel) is { } stored
-                ? View(stored) : Refusal.NotFound("tenant", name));
+        {
+            var stored = await store.FindAsync(tenant.Id, null, cancel);
+            return stored is null ? Refusal.NotFound("tenant", name) : View(stored);
+        });
 
     public Task<Refusal?> SetUserAsync(Caller caller, string address, SwitchChange change, CancellationToken cancel) =>
         lookup.User(caller, Permission.ChangeTenant, address, cancel).Validate(() => Check(change))
         .RunAsync(async user =>
         {
-            caller.Warn(user.IsContained ? "The account is contained, so all is off until it is released." : null);
+            if (user.IsContained)
+            {
+                caller.Warn("The account is contained, so all is off until it is released.");
+            }
+
             using var audit = caller.Audit("user.switches", user);
             return Refusal.From(await SetAsync(caller, user.Tenant, user, change, audit, cancel), "user", address);
         });
@@ -41,65 +49,127 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
 
     private static Refusal? Check(SwitchChange change)
     {
-        var (names, known) = (change.Names(), NamedSwitch.All.Select(static one => one.Name).ToList());
-        return names.Length > 0 && names.Intersect(known).Count() == names.Length ? null
-            : Refusal.Invalid("The list of switches", $"Name one or more, each once: {string.Join(", ", known)}.");
+        var names = change.Names();
+        var known = NamedSwitch.All.Select(static one => one.Name).ToList();
+        var areKnownAndDistinct = names.Intersect(known).Count() == names.Length;
+        if (names.Length > 0 && areKnownAndDistinct)
+        {
+            return null;
+        }
+
+        return Refusal.Invalid("The list of switches", $"Name one or more, each once: {string.Join(", ", known)}.");
     }
 
+    /// <param name="user">Null for the tenant's defaults.</param>
     private async Task<DirectoryChange> SetAsync(
         Caller caller, TenantId tenant, AccountRecord? user, SwitchChange change, AuditEntry audit,
         CancellationToken cancel)
     {
-        HashSet<string?> warnings = [];
-        var done = await store.ChangeAsync(
-            tenant, user,
-            old => NamedSwitch.All.IntersectBy(change.Names(), static one => one.Name).Aggregate(old, Set), cancel);
-        warnings.ToList().ForEach(caller.Warn);
+        var party = caller.Party;
+        var isForTenant = user is null;
+        HashSet<string> warnings = [];
+        var done = await store.ChangeAsync(tenant, user, SetAll, cancel);
+        foreach (var warning in warnings)
+        {
+            caller.Warn(warning);
+        }
+
         return done;
 
-        PartySwitches Set(PartySwitches old, NamedSwitch one)
+        PartySwitches SetAll(PartySwitches switches)
         {
-            var (bit, isOn) = (one.Bit, change.SettingOf(one.Name));
-            if (change.IsForm && isOn == old.Of(caller.Party).SettingOf(bit))
+            foreach (var one in NamedSwitch.All.IntersectBy(change.Names(), static one => one.Name))
+            {
+                switches = SetOne(switches, one);
+            }
+
+            return switches;
+        }
+
+        PartySwitches SetOne(PartySwitches old, NamedSwitch one)
+        {
+            var isOn = change.SettingOf(one.Name);
+            var isUnchangedField = change.IsForm && isOn == old.Of(party).SettingOf(one.Bit);
+            if (isUnchangedField)
             {
                 return old;
             }
 
-            var party = caller.Party;
+            var now = Apply(old, party, one.Bit, isOn, isForTenant, change.IsForm);
+            Record(audit, party, one, old, now);
 
-            // For a tenant, on is the default. Only an exception to its plan is stored.
-            var stored = user is null && isOn == true ? null : isOn;
-            var now = old.With(party, bit, old.Of(party).OffByDefault.HasFlag(bit) ? isOn : stored);
-            now = caller.IsHost && (isOn == true || !change.IsForm) ? now.Overruled(bit, stored) : now;
-            audit.Set(one.Name, Text(old.Of(party).SettingOf(bit)), Text(now.Of(party).SettingOf(bit)));
-            if (party == Party.Host)
+            var turnsJmapOnForTenant = isForTenant && one.Bit == UserSwitches.Jmap && isOn == true;
+            if (turnsJmapOnForTenant && !now.IsOn(UserSwitches.Imap))
             {
-                audit.Set($"tenant.{one.Name}", Text(old.Tenant.SettingOf(bit)), Text(now.Tenant.SettingOf(bit)));
+                warnings.Add(JmapStaysOff);
+            }
+            else if (WarningAboutOtherParty(party, one, old, now) is { } warning)
+            {
+                warnings.Add(warning);
             }
 
-            var other = party == Party.Host ? Party.Tenant : Party.Host;
-            warnings.Add(
-                user is null && bit == UserSwitches.Jmap && isOn == true && !now.IsOn(UserSwitches.Imap)
-                    ? JmapStaysOff
-                : !now.IsOffBy(party, bit) && now.IsOffBy(other, bit)
-                    ? $"The switch {one.Name} stays off, because the {other.Name()} has turned it off."
-                : old.IsOffBy(other, bit) && !now.IsOffBy(other, bit)
-                    ? $"The {other.Name()} had turned {one.Name} off. That no longer applies here." : null);
             return now;
         }
     }
 
-    private static string Text(bool? isOn) => isOn is null ? "default" : isOn.Value ? "on" : "off";
+    /// <param name="isOn">Null to follow the default.</param>
+    private static PartySwitches Apply(
+        PartySwitches old, Party party, UserSwitches bit, bool? isOn, bool isForTenant, bool isForm)
+    {
+        // For a tenant, on is the default. Only an exception to its plan is stored.
+        var stored = isForTenant && isOn == true ? null : isOn;
+        var isOffByDefault = old.Of(party).OffByDefault.HasFlag(bit);
+        var now = old.With(party, bit, isOffByDefault ? isOn : stored);
 
-    private static SwitchesView View(PartySwitches stored) => new(
-    [
-        .. from one in NamedSwitch.All
-        let host = stored.Host.SettingOf(one.Bit)
-        let tenant = stored.Tenant.SettingOf(one.Bit)
-        let offBy = (Party.Host | Party.Tenant).Each().Where(party => stored.IsOffBy(party, one.Bit))
-        select new SwitchView(
-            one.Name, Text(host == false ? host : tenant ?? host), stored.IsOn(one.Bit),
-            !stored.Host.IsOffByDefault(one.Bit) && !stored.Tenant.IsOffByDefault(one.Bit), Text(host), Text(tenant),
-            [.. offBy.Select(Parties.Name)]),
-    ]);
+        var overrulesTenant = party == Party.Host && (isOn == true || !isForm);
+        return overrulesTenant ? now.Overruled(bit, stored) : now;
+    }
+
+    private static void Record(AuditEntry audit, Party party, NamedSwitch one, PartySwitches old, PartySwitches now)
+    {
+        audit.Set(one.Name, Text(old.Of(party).SettingOf(one.Bit)), Text(now.Of(party).SettingOf(one.Bit)));
+        if (party == Party.Host)
+        {
+            audit.Set($"tenant.{one.Name}", Text(old.Tenant.SettingOf(one.Bit)), Text(now.Tenant.SettingOf(one.Bit)));
+        }
+    }
+
+    private static string? WarningAboutOtherParty(Party party, NamedSwitch one, PartySwitches old, PartySwitches now)
+    {
+        var other = party == Party.Host ? Party.Tenant : Party.Host;
+        var isOffByOther = now.IsOffBy(other, one.Bit);
+        if (isOffByOther && !now.IsOffBy(party, one.Bit))
+        {
+            return $"The switch {one.Name} stays off, because the {other.Name()} has turned it off.";
+        }
+
+        if (!isOffByOther && old.IsOffBy(other, one.Bit))
+        {
+            return $"The {other.Name()} had turned {one.Name} off. That no longer applies here.";
+        }
+
+        return null;
+    }
+
+    private static string Text(bool? isOn) => isOn switch
+    {
+        null => "default",
+        true => "on",
+        false => "off",
+    };
+
+    private static SwitchesView View(PartySwitches stored) =>
+        new([.. NamedSwitch.All.Select(one => View(stored, one))]);
+
+    private static SwitchView View(PartySwitches stored, NamedSwitch one)
+    {
+        var host = stored.Host.SettingOf(one.Bit);
+        var tenant = stored.Tenant.SettingOf(one.Bit);
+        var stricter = host == false ? host : tenant ?? host;
+        var isOnByDefault = !stored.Host.IsOffByDefault(one.Bit) && !stored.Tenant.IsOffByDefault(one.Bit);
+        var offBy = (Party.Host | Party.Tenant).Each().Where(party => stored.IsOffBy(party, one.Bit));
+        return new SwitchView(
+            one.Name, Text(stricter), stored.IsOn(one.Bit), isOnByDefault, Text(host), Text(tenant),
+            [.. offBy.Select(Parties.Name)]);
+    }
 }
