@@ -16,17 +16,47 @@ internal sealed class PlanOperations(
     /// <summary>It is not a 404, which a client would take for a missing tenant or user.</summary>
     public static Refusal Unknown(string? plan) => Refusal.Invalid("The plan", $"There is no plan {plan}.");
 
-    public async Task<Outcome<Page<PlanView>>> ListAsync(Caller caller, PageRequest page, CancellationToken cancel) =>
-        (caller.Require(Permission.ReadHost) ?? page.Fault) is { } refusal ? refusal
-        : page.Of(await store.ListAsync(page.After ?? "", page.RowsToRead, cancel), PlanText.View, plan => plan.Name);
+    public async Task<Outcome<Page<PlanView>>> ListAsync(Caller caller, PageRequest page, CancellationToken cancel)
+    {
+        if (caller.Require(Permission.ReadHost) is { } denied)
+        {
+            return denied;
+        }
 
-    public async Task<Outcome<string[]>> ListNamesAsync(Caller caller, CancellationToken cancel) =>
-        caller.Require(Permission.ReadHost) is { } denied ? denied : (await store.ListNamesAsync(cancel)).ToArray();
+        if (page.Fault is { } fault)
+        {
+            return fault;
+        }
 
-    public async Task<Outcome<PlanView>> FindAsync(Caller caller, string name, CancellationToken cancel) =>
-        caller.Require(Permission.ReadHost) is { } denied ? denied
-        : await FindAsync(name, isCounted: true, cancel) is { } plan ? PlanText.View(plan)
-        : Refusal.NotFound("plan", name);
+        var plans = await store.ListAsync(page.After ?? "", page.RowsToRead, cancel);
+        return page.Of(plans, PlanText.View, plan => plan.Name);
+    }
+
+    public async Task<Outcome<string[]>> ListNamesAsync(Caller caller, CancellationToken cancel)
+    {
+        if (caller.Require(Permission.ReadHost) is { } denied)
+        {
+            return denied;
+        }
+
+        var names = await store.ListNamesAsync(cancel);
+        return names.ToArray();
+    }
+
+    public async Task<Outcome<PlanView>> FindAsync(Caller caller, string name, CancellationToken cancel)
+    {
+        if (caller.Require(Permission.ReadHost) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await FindAsync(name, isCounted: true, cancel) is not { } plan)
+        {
+            return Refusal.NotFound("plan", name);
+        }
+
+        return PlanText.View(plan);
+    }
 
     /// <summary>Adds a plan, or replaces all its values. A repeat changes nothing.</summary>
     public Task<Outcome<Provisioned<PlanView>>> ReplaceAsync(
@@ -40,7 +70,12 @@ internal sealed class PlanOperations(
 
     public async Task<Refusal?> RemoveAsync(Caller caller, string name, CancellationToken cancel)
     {
-        var found = caller.Require(Permission.ChangeHost) ?? await FindAsync(caller, name, cancel);
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
+        var found = await FindAsync(caller, name, cancel);
         if (found.Value is not { } plan)
         {
             return found.Refusal;
@@ -49,7 +84,12 @@ internal sealed class PlanOperations(
         using var audit = caller.Audit("plan.remove", null, plan.Name);
         Record(audit, plan, null);
         var change = await store.RemoveAsync(plan.Name, cancel);
-        return change != DirectoryChange.Conflict ? Refusal.From(change, "plan", name) : Refusal.InUse(
+        if (change != DirectoryChange.Conflict)
+        {
+            return Refusal.From(change, "plan", name);
+        }
+
+        return Refusal.InUse(
             "The plan is in use",
             $"Give another plan to the tenants ({plan.Tenants}) and users ({plan.Users}) that have {plan.Name}. "
             + "Removed ones count as long as they can be restored.");
@@ -63,10 +103,17 @@ internal sealed class PlanOperations(
         lookup.User(caller, Permission.ChangeHost, address, cancel).RunAsync(async user =>
         {
             var name = PlanText.NameOf(plan);
-            if (name != user.Plan
-                && (await CheckAsync(caller, plan, cancel) ?? await SaveAsync(caller, user, name, cancel)) is { } no)
+            if (name != user.Plan)
             {
-                return no;
+                if (await CheckAsync(caller, plan, cancel) is { } invalid)
+                {
+                    return invalid;
+                }
+
+                if (await SaveAsync(caller, user, name, cancel) is { } refusal)
+                {
+                    return refusal;
+                }
             }
 
             await warnings.OfUserAsync(caller, user, cancel);
@@ -74,10 +121,23 @@ internal sealed class PlanOperations(
         });
 
     /// <summary>Returns null if the caller can assign the plan, or if the request names none.</summary>
-    public async Task<Refusal?> CheckAsync(Caller caller, string? plan, CancellationToken cancel) =>
-        plan is null || PlanText.NameOf(plan) is null ? null
-        : caller.Require(Permission.ChangeHost)
-            ?? (await FindAsync(plan, isCounted: false, cancel) is null ? Unknown(plan) : null);
+    public async Task<Refusal?> CheckAsync(Caller caller, string? plan, CancellationToken cancel)
+    {
+        if (plan is null || PlanText.NameOf(plan) is null)
+        {
+            return null;
+        }
+
+        if (caller.Require(Permission.ChangeHost) is { } denied)
+        {
+            return denied;
+        }
+
+        var found = await FindAsync(plan, isCounted: false, cancel);
+        return found is null ? Unknown(plan) : null;
+    }
+
+    private static PlanView? ViewOrNull(ServicePlan? plan) => plan is null ? null : PlanText.View(plan);
 
     private static void Record(AuditEntry audit, PlanView? old, PlanView? now)
     {
@@ -92,9 +152,15 @@ internal sealed class PlanOperations(
         }
     }
 
-    private async Task<ServicePlan?> FindAsync(string text, bool isCounted, CancellationToken cancel) =>
-        PlanText.NameOf(text) is { } name && PoolOperations.IsName(name)
-            ? await store.FindAsync(name, isCounted, cancel) : null;
+    private async Task<ServicePlan?> FindAsync(string text, bool isCounted, CancellationToken cancel)
+    {
+        if (PlanText.NameOf(text) is not { } name || !PoolOperations.IsName(name))
+        {
+            return null;
+        }
+
+        return await store.FindAsync(name, isCounted, cancel);
+    }
 
     private async Task<Refusal?> SaveAsync(Caller caller, AccountRecord user, string? plan, CancellationToken cancel)
     {
@@ -106,41 +172,68 @@ internal sealed class PlanOperations(
     private async Task<Outcome<Provisioned<PlanView>>> SetAsync(
         Caller caller, string text, PlanDefinition asked, bool isWhole, CancellationToken cancel)
     {
-        var empty = new ServicePlan(PlanText.NameOf(text) ?? "", default, []);
-        var badName = PoolOperations.IsName(empty.Name) ? null : Refusal.Invalid(
-            "The name", "Use a short name of letters, digits, \"-\", \"_\" and \".\", other than none and inherit.");
-        if ((caller.Require(Permission.ChangeHost) ?? badName ?? PlanText.Apply(empty, asked).Refusal) is { } refusal)
+        if (caller.Require(Permission.ChangeHost) is { } denied)
         {
-            return refusal;
+            return denied;
+        }
+
+        var empty = new ServicePlan(PlanText.NameOf(text) ?? "", default, []);
+        if (!PoolOperations.IsName(empty.Name))
+        {
+            return Refusal.Invalid(
+                "The name",
+                "Use a short name of letters, digits, \"-\", \"_\" and \".\", other than none and inherit.");
+        }
+
+        if (PlanText.Apply(empty, asked).Refusal is { } invalid)
+        {
+            return invalid;
         }
 
         var isNew = false;
         using var audit = caller.Audit("plan.set", null, empty.Name);
-        var change = await store.SetAsync(
-            empty.Name,
-            old =>
-            {
-                isNew = old is null;
-                var now = (isWhole ? empty : old) is { } start ? PlanText.Apply(start, asked).Value : null;
-                Record(audit, old is null ? null : PlanText.View(old), now is null ? null : PlanText.View(now));
-                return now;
-            },
-            cancel);
-        if (change == DirectoryChange.Done && await store.FindAsync(empty.Name, isCounted: true, cancel) is { } saved)
+        var change = await store.SetAsync(empty.Name, Apply, cancel);
+        if (change == DirectoryChange.Conflict)
         {
-            await warnings.OfPlanAsync(caller, saved, cancel);
-            caller.Warn(saved.Values.Off.HasFlag(UserSwitches.Imap) && saved.Values.On.HasFlag(UserSwitches.Jmap)
-                ? SwitchOperations.JmapStaysOff : null);
-            return new Provisioned<PlanView>(PlanText.View(saved), isNew);
+            return Refusal.Full("Too many plans", $"There can be {PlanStore.PlansMax} plans. Remove one first.");
         }
 
-        return change switch
+        // The store also reports NotFound if there is no plan to change.
+        var isPlanMissing = isNew && !isWhole;
+        if (change == DirectoryChange.NotFound && !isPlanMissing)
         {
-            DirectoryChange.Conflict =>
-                Refusal.Full("Too many plans", $"There can be {PlanStore.PlansMax} plans. Remove one first."),
-            DirectoryChange.NotFound when isWhole || !isNew =>
-                Refusal.Invalid("The pool", "The plan names a pool that does not exist. Add the pool first."),
-            _ => Refusal.NotFound("plan", text),
-        };
+            return Refusal.Invalid("The pool", "The plan names a pool that does not exist. Add the pool first.");
+        }
+
+        if (change != DirectoryChange.Done)
+        {
+            return Refusal.NotFound("plan", text);
+        }
+
+        if (await store.FindAsync(empty.Name, isCounted: true, cancel) is not { } saved)
+        {
+            return Refusal.NotFound("plan", text);
+        }
+
+        await WarnAsync(caller, saved, cancel);
+        return new Provisioned<PlanView>(PlanText.View(saved), isNew);
+
+        ServicePlan? Apply(ServicePlan? old)
+        {
+            isNew = old is null;
+            var start = isWhole ? empty : old;
+            var now = start is null ? null : PlanText.Apply(start, asked).Value;
+            Record(audit, ViewOrNull(old), ViewOrNull(now));
+            return now;
+        }
+    }
+
+    private async Task WarnAsync(Caller caller, ServicePlan saved, CancellationToken cancel)
+    {
+        await warnings.OfPlanAsync(caller, saved, cancel);
+        if (saved.Values.Off.HasFlag(UserSwitches.Imap) && saved.Values.On.HasFlag(UserSwitches.Jmap))
+        {
+            caller.Warn(SwitchOperations.JmapStaysOff);
+        }
     }
 }

@@ -41,7 +41,17 @@ internal sealed class UsageDayOperations(
     public async Task<Outcome<Page<UsageDayView>>> ListAsync(
         Caller caller, UsageDayRequest request, PageRequest page, CancellationToken cancel)
     {
-        var parsed = caller.Require(Permission.ReadTenant) ?? page.Fault ?? Parse(request, page);
+        if (caller.Require(Permission.ReadTenant) is { } denied)
+        {
+            return denied;
+        }
+
+        if (page.Fault is { } fault)
+        {
+            return fault;
+        }
+
+        var parsed = Parse(request, page);
         if (parsed.Value is not { } query)
         {
             return parsed.Refusal!;
@@ -55,35 +65,46 @@ internal sealed class UsageDayOperations(
 
         if (scope.Value.Name is { } name)
         {
-            if (await lookup.FindTenantAsync(caller, name, cancel) is not { PermanentId: var id }
-                || (query.PermanentId ?? id) != id)
+            var tenant = await lookup.FindTenantAsync(caller, name, cancel);
+            var asksForOtherId = query.PermanentId is not null && query.PermanentId != tenant?.PermanentId;
+            if (tenant is null || asksForOtherId)
             {
                 return Refusal.NotFound("tenant", request.TenantId ?? name);
             }
 
-            query = query with { PermanentId = id, Reader = caller.Tenant };
+            query = query with { PermanentId = tenant.PermanentId, Reader = caller.Tenant };
         }
 
         await sent.FlushAsync();
-        return page.Of(
-            await store.ListAsync(query, page.RowsToRead, cancel), View,
-            static row => $"{row.Day.DayNumber}/{row.PermanentId}");
+        var rows = await store.ListAsync(query, page.RowsToRead, cancel);
+        return page.Of(rows, View, static row => $"{row.Day.DayNumber}/{row.PermanentId}");
     }
 
-    private static DateOnly? DayOf(string? text, DateOnly preset) => text is null ? preset
-        : DateOnly.TryParseExact(text, "O", CultureInfo.InvariantCulture, DateTimeStyles.None, out var day) ? day
-        : null;
+    private static Refusal InvalidPeriod() =>
+        Refusal.Invalid("The period", "Use days such as 2026-12-01. The first must not be after the last.");
+
+    private static DateOnly? DayOf(string? text, DateOnly preset)
+    {
+        if (text is null)
+        {
+            return preset;
+        }
+
+        var isValid = DateOnly.TryParseExact(text, "O", CultureInfo.InvariantCulture, DateTimeStyles.None, out var day);
+        return isValid ? day : null;
+    }
 
     private static long? NumberOf(string? text) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
     private static UsageDayView View(UsageDay row)
     {
-        var (plans, rest) = (new SortedDictionary<string, long>(row.UserPlans, StringComparer.Ordinal), row.Plan);
-        if (row.Users - plans.Values.Sum() is > 0 and var others)
+        var plans = new SortedDictionary<string, long>(row.UserPlans, StringComparer.Ordinal);
+        var usersWithoutOwnPlan = row.Users - plans.Values.Sum();
+        if (usersWithoutOwnPlan > 0)
         {
-            rest ??= PlanText.None;
-            plans[rest] = plans.GetValueOrDefault(rest) + others;
+            var tenantPlan = row.Plan ?? PlanText.None;
+            plans[tenantPlan] = plans.GetValueOrDefault(tenantPlan) + usersWithoutOwnPlan;
         }
 
         return new(
@@ -93,18 +114,30 @@ internal sealed class UsageDayOperations(
 
     private Outcome<UsageDayQuery> Parse(UsageDayRequest request, PageRequest page)
     {
-        if (DayOf(request.To, usage.Today) is not { } last
-            || DayOf(request.From, new(last.Year, last.Month, 1)) is not { } first || first > last)
+        if (DayOf(request.To, usage.Today) is not { } last)
         {
-            return Refusal.Invalid("The period", "Use days such as 2026-12-01. The first must not be after the last.");
+            return InvalidPeriod();
         }
 
-        if (request.TenantId is not null && NumberOf(request.TenantId) is null)
+        var startOfMonth = new DateOnly(last.Year, last.Month, 1);
+        if (DayOf(request.From, startOfMonth) is not { } first || first > last)
+        {
+            return InvalidPeriod();
+        }
+
+        var tenantId = NumberOf(request.TenantId);
+        if (request.TenantId is not null && tenantId is null)
         {
             return Refusal.Invalid("\"tenantId\"", "Use the \"id\" of a tenant.");
         }
 
-        return Array.ConvertAll((page.After ?? $"{first.DayNumber}/0").Split('/'), NumberOf) is [{ } day, { } id]
-            ? new UsageDayQuery((day, id), last, NumberOf(request.TenantId), null) : PageRequest.InvalidAfter;
+        var after = page.After ?? $"{first.DayNumber}/0";
+        var numbers = Array.ConvertAll(after.Split('/'), NumberOf);
+        if (numbers is not [{ } day, { } id])
+        {
+            return PageRequest.InvalidAfter;
+        }
+
+        return new UsageDayQuery((day, id), last, tenantId, Reader: null);
     }
 }

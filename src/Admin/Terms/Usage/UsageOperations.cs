@@ -23,9 +23,7 @@ internal sealed class UsageOperations(
             return fault;
         }
 
-        var month = time.GetUtcNow();
-        if (request.Month is { } text && !DateTimeOffset.TryParseExact(
-            text, "yyyy-MM", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out month))
+        if (MonthOf(request.Month) is not { } month)
         {
             return Refusal.Invalid("\"month\"", "Use a year and a month, such as 2026-12.");
         }
@@ -38,13 +36,22 @@ internal sealed class UsageOperations(
 
         var suffix = scope.Value is UsageScope.UsersOf users ? $"@{users.Domain}" : "";
         await trace.FlushAsync(cancellationToken);
+        var monthNumber = (month.Year * 100) + month.Month;
         var rows = await tenants.ListUsageAsync(
-            scope.Value, page.After, (month.Year * 100) + month.Month, page.RowsToRead, cancellationToken);
-        var (first, now) = (new DateOnly(month.Year, month.Month, 1), time.GetUtcNow());
-        var recorded = scope.Value is not UsageScope.Tenants || first >= new DateOnly(now.Year, now.Month, 1) ? []
-            : await days.FindLastAsync(rows.Select(static row => row.Name), first, cancellationToken);
+            scope.Value, page.After, monthNumber, page.RowsToRead, cancellationToken);
+
+        var firstDay = FirstDayOf(month);
+        var isPastMonth = firstDay < FirstDayOf(time.GetUtcNow());
+        Dictionary<string, UsageDay> recorded = [];
+        if (scope.Value is UsageScope.Tenants && isPastMonth)
+        {
+            recorded = await days.FindLastAsync(rows.Select(static row => row.Name), firstDay, cancellationToken);
+        }
+
         return page.Of(rows, row => View(row, suffix, recorded.GetValueOrDefault(row.Name)), row => row.Name);
     }
+
+    private static DateOnly FirstDayOf(DateTimeOffset month) => new(month.Year, month.Month, 1);
 
     private static UsageView View(UsageRow row, string suffix, UsageDay? day) => new(
         row.Name + suffix, row.Users, row.Messages, row.Octets, row.Traffic.Received, row.Traffic.ReceivedOctets,
@@ -55,18 +62,43 @@ internal sealed class UsageOperations(
         RecordedOctets = day?.Octets,
     };
 
+    /// <summary>Returns the current month if there is no text, and null if the text is invalid.</summary>
+    private DateTimeOffset? MonthOf(string? text)
+    {
+        if (text is null)
+        {
+            return time.GetUtcNow();
+        }
+
+        var isValid = DateTimeOffset.TryParseExact(
+            text, "yyyy-MM", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var month);
+        return isValid ? month : null;
+    }
+
     private async Task<Outcome<UsageScope>> ScopeAsync(
         Caller caller, UsageRequest request, CancellationToken cancellationToken)
     {
         if (request.Domain is { } domain)
         {
-            return await lookup.FindDomainAsync(caller, domain, cancellationToken) is { } found
-                ? new UsageScope.UsersOf(found.Name) : Refusal.NotFound("domain", domain);
+            if (await lookup.FindDomainAsync(caller, domain, cancellationToken) is not { } found)
+            {
+                return Refusal.NotFound("domain", domain);
+            }
+
+            return new UsageScope.UsersOf(found.Name);
         }
 
         var scope = await lookup.FindScopeAsync(caller, request.Tenant, cancellationToken);
-        return scope.IsRefused ? scope.Refusal
-            : scope.Value.Name is { } tenant ? new UsageScope.DomainsOf(tenant)
-            : new UsageScope.Tenants();
+        if (scope.IsRefused)
+        {
+            return scope.Refusal;
+        }
+
+        if (scope.Value.Name is { } tenant)
+        {
+            return new UsageScope.DomainsOf(tenant);
+        }
+
+        return new UsageScope.Tenants();
     }
 }
