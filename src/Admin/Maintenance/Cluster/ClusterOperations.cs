@@ -14,10 +14,20 @@ internal sealed class ClusterOperations(ClusterNode? cluster = null)
         RefusalKind.NotFound, "No cluster",
         "This is a single node (Store.Kind Sqlite). A cluster needs Store.Kind PostgreSql.");
 
-    public async Task<Outcome<ClusterView>> ShowAsync(Caller caller, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadHost) is { } denied ? denied
-        : cluster is null ? NoCluster
-        : await DescribeAsync(cluster, cancellationToken);
+    public async Task<Outcome<ClusterView>> ShowAsync(Caller caller, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadHost) is { } denied)
+        {
+            return denied;
+        }
+
+        if (cluster is null)
+        {
+            return NoCluster;
+        }
+
+        return await DescribeAsync(cluster, cancellationToken);
+    }
 
     public async Task<Outcome<ClusterView>> DrainAsync(
         Caller caller, string name, CancellationToken cancellationToken)
@@ -28,9 +38,16 @@ internal sealed class ClusterOperations(ClusterNode? cluster = null)
         }
 
         using var audit = caller.Audit("node.drain", null, name).Set("draining", false, true);
-        return cluster is not null && !await cluster.RequestDrainAsync(name, cancellationToken)
-            ? Refusal.NotFound("running node", name)
-            : await ShowAsync(caller, cancellationToken);
+        if (cluster is not null)
+        {
+            var isRunning = await cluster.RequestDrainAsync(name, cancellationToken);
+            if (!isRunning)
+            {
+                return Refusal.NotFound("running node", name);
+            }
+        }
+
+        return await ShowAsync(caller, cancellationToken);
     }
 
     private static async Task<ClusterView> DescribeAsync(ClusterNode cluster, CancellationToken cancellationToken)
@@ -39,22 +56,42 @@ internal sealed class ClusterOperations(ClusterNode? cluster = null)
         var shares = table.Shards.Where(shard => shard.Owner is not null)
             .GroupBy(shard => shard.Owner!.Value).ToDictionary(group => group.Key, group => group.Count());
         var links = cluster.Links.Status.ToDictionary(link => link.Peer);
-        return new ClusterView(
-            table.Cluster,
-            cluster.Name,
-            [.. table.Nodes.Select(node => new NodeView(
-                node.Name, node.State.ToString().ToLowerInvariant(), shares.GetValueOrDefault(node.Peer),
-                Math.Round(node.LeaseLeft.TotalSeconds, 2), node.Address, node.Version, node.WireVersion,
-                node.Incarnation.Value, Link(node)) { HasLeft = node.HasLeft })],
-            table.Shards.Length,
-            table.Shards.Count(shard => cluster.Member.Owners.Find(shard.Shard).Kind == HomeKind.Moving),
-            table.Shards.Count(shard => shard.Owner is null));
+        var nodes = table.Nodes.Select(View).ToArray();
+        var moving = table.Shards.Count(shard => cluster.Member.Owners.Find(shard.Shard).Kind == HomeKind.Moving);
+        var withoutOwner = table.Shards.Count(shard => shard.Owner is null);
+        return new ClusterView(table.Cluster, cluster.Name, nodes, table.Shards.Length, moving, withoutOwner);
 
-        string Link(NodeRow node) =>
-            node.Peer == cluster.Member.Owners.Self ? "self"
-            : node.State == NodeState.Down ? "-"
-            : !links.TryGetValue(node.Peer, out var link) ? "not yet"
-            : link.UpSince is not null ? "up"
-            : link.LastError ?? "down";
+        NodeView View(NodeRow node) => new(
+            node.Name, node.State.ToString().ToLowerInvariant(), shares.GetValueOrDefault(node.Peer),
+            Math.Round(node.LeaseLeft.TotalSeconds, 2), node.Address, node.Version, node.WireVersion,
+            node.Incarnation.Value, Link(node))
+        {
+            HasLeft = node.HasLeft,
+        };
+
+        string Link(NodeRow node)
+        {
+            if (node.Peer == cluster.Member.Owners.Self)
+            {
+                return "self";
+            }
+
+            if (node.State == NodeState.Down)
+            {
+                return "-";
+            }
+
+            if (!links.TryGetValue(node.Peer, out var link))
+            {
+                return "not yet";
+            }
+
+            if (link.UpSince is not null)
+            {
+                return "up";
+            }
+
+            return link.LastError ?? "down";
+        }
     }
 }

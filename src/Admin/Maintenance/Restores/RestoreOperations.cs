@@ -16,20 +16,42 @@ namespace MailCluster.Admin.Maintenance.Restores;
 /// </summary>
 internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs, RestoreJobStore store)
 {
-    public async Task<Outcome<Page<BackupView>>> ListBackupsAsync(Caller caller, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadHost) is { } denied
-            ? denied
-            : new Page<BackupView>(await Task.Run(sources.List, cancellationToken), null);
+    public async Task<Outcome<Page<BackupView>>> ListBackupsAsync(Caller caller, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadHost) is { } denied)
+        {
+            return denied;
+        }
 
-    public async Task<Outcome<Page<RestoreView>>> ListAsync(Caller caller, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadHost) is { } denied
-            ? denied
-            : new Page<RestoreView>([.. (await store.ListAsync(cancellationToken)).Select(RestoreJobs.View)], null);
+        var backups = await Task.Run(sources.List, cancellationToken);
+        return new Page<BackupView>(backups, null);
+    }
 
-    public async Task<Outcome<RestoreView>> FindAsync(Caller caller, long id, CancellationToken cancellationToken) =>
-        caller.Require(Permission.ReadHost) is { } denied ? denied
-        : await store.FindAsync(id, cancellationToken) is { } row ? RestoreJobs.View(row)
-        : Refusal.NotFound("restore", id.ToString(CultureInfo.InvariantCulture));
+    public async Task<Outcome<Page<RestoreView>>> ListAsync(Caller caller, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadHost) is { } denied)
+        {
+            return denied;
+        }
+
+        var rows = await store.ListAsync(cancellationToken);
+        return new Page<RestoreView>([.. rows.Select(RestoreJobs.View)], null);
+    }
+
+    public async Task<Outcome<RestoreView>> FindAsync(Caller caller, long id, CancellationToken cancellationToken)
+    {
+        if (caller.Require(Permission.ReadHost) is { } denied)
+        {
+            return denied;
+        }
+
+        if (await store.FindAsync(id, cancellationToken) is not { } row)
+        {
+            return Refusal.NotFound("restore", id.ToString(CultureInfo.InvariantCulture));
+        }
+
+        return RestoreJobs.View(row);
+    }
 
     /// <summary>Starts a restore from one of the node's backups. It continues after the request has ended.</summary>
     /// <param name="isDryRun">Changes nothing, and waits for the result.</param>
@@ -41,15 +63,20 @@ internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs,
             return denied;
         }
 
-        if (wanted.Tenant is null == wanted.Mailbox is null)
+        var namesTenant = wanted.Tenant is not null;
+        var namesMailbox = wanted.Mailbox is not null;
+        if (namesTenant == namesMailbox)
         {
             return Refusal.Invalid("The request", "Name either a tenant or a mailbox.");
         }
 
+        if (wanted.Tenant is not null && TenantOperations.CheckName(wanted.Tenant) is { } invalid)
+        {
+            return invalid;
+        }
+
         // SQLite reads block their thread, and the request's thread also serves the sockets of mail clients.
-        return wanted.Tenant is { } tenant && TenantOperations.CheckName(tenant) is { } invalid
-            ? invalid
-            : await Task.Run(() => OpenAndStartAsync(caller, wanted, isDryRun, cancellationToken), cancellationToken);
+        return await Task.Run(() => OpenAndStartAsync(caller, wanted, isDryRun, cancellationToken), cancellationToken);
     }
 
     /// <summary>
@@ -72,16 +99,25 @@ internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs,
         }
 
         var run = await jobs.BeginAsync(caller, "upload", start, revives, isDryRun, cancellationToken);
-        return run.IsRefused ? run.Refusal : await jobs.RunAsync(run.Value, entries, cancellationToken);
+        if (run.IsRefused)
+        {
+            return run.Refusal;
+        }
+
+        return await jobs.RunAsync(run.Value, entries, cancellationToken);
     }
 
     private static async Task<BackupStart?> TryReadStartAsync(IAsyncEnumerator<BackupEntry> entries)
     {
         try
         {
-            return await entries.MoveNextAsync() && BackupCheck.IsValid(entries.Current.Item)
-                ? entries.Current.Item.Start
-                : null;
+            if (!await entries.MoveNextAsync())
+            {
+                return null;
+            }
+
+            var first = entries.Current.Item;
+            return BackupCheck.IsValid(first) ? first.Start : null;
         }
         catch (Exception fault) when (fault is InvalidDataException or JsonException or EndOfStreamException)
         {
@@ -99,32 +135,48 @@ internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs,
             try
             {
                 backup = await sources.OpenAsync(wanted.Backup, cancellationToken);
-                selection = backup is null
-                    ? Refusal.NotFound("backup", wanted.Backup)
-                    : await BackupSources.SelectAsync(backup, wanted.Tenant, wanted.Mailbox, cancellationToken);
+                if (backup is null)
+                {
+                    return Refusal.NotFound("backup", wanted.Backup);
+                }
+
+                selection = await BackupSources.SelectAsync(backup, wanted.Tenant, wanted.Mailbox, cancellationToken);
             }
             catch (Exception failure) when (failure is StoreOpenException or StoreUnavailableException)
             {
                 return Refusal.Conflict("The backup cannot be read", failure.Message);
             }
 
-            var run = selection.IsRefused
-                ? selection.Refusal
-                : await jobs.BeginAsync(
-                    caller, wanted.Backup, selection.Value.Start, !wanted.NoRevive, isDryRun, cancellationToken);
+            if (selection.IsRefused)
+            {
+                return selection.Refusal;
+            }
+
+            var run = await jobs.BeginAsync(
+                caller, wanted.Backup, selection.Value.Start, !wanted.NoRevive, isDryRun, cancellationToken);
             if (run.IsRefused)
             {
                 return run.Refusal;
             }
 
-            (var owned, backup) = (backup!, null);
+            // From here on, the run disposes of the backup, because it may outlast this request.
+            var owned = backup;
+            backup = null;
             var stop = isDryRun ? cancellationToken : CancellationToken.None;
-            var running = Task.Run(() => RunAsync(run.Value, owned, selection.Value!, stop), CancellationToken.None);
-            return isDryRun ? await running : run.Value.View;
+            var running = Task.Run(() => RunAsync(run.Value, owned, selection.Value, stop), CancellationToken.None);
+            if (isDryRun)
+            {
+                return await running;
+            }
+
+            return run.Value.View;
         }
         finally
         {
-            await (backup?.DisposeAsync() ?? ValueTask.CompletedTask);
+            if (backup is not null)
+            {
+                await backup.DisposeAsync();
+            }
         }
     }
 
