@@ -25,8 +25,7 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
         ArgumentNullException.ThrowIfNull(hosts);
         domain = DomainName.ToAscii(domain);
         var (addresses, _) = await AddressesAsync(hosts.Names, cancellationToken).ConfigureAwait(false);
-        var senders = hosts.PoolAddresses.AddRange(
-            hosts.SendsFromPoolsOnly ? [] : hosts.Addresses.IsDefaultOrEmpty ? addresses : hosts.Addresses);
+        var senders = SendersOf(hosts, addresses);
         var records = ImmutableArray.CreateBuilder<PublishedRecord>();
         records.Add(await ExchangersAsync(domain, hosts.Names, addresses, cancellationToken).ConfigureAwait(false));
         records.Add(await SpfAsync(domain, hosts, senders, cancellationToken).ConfigureAwait(false));
@@ -65,10 +64,40 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
     {
         domain = DomainName.ToAscii(domain);
         var (ours, areKnown) = await AddressesAsync(hosts.Names, cancellationToken).ConfigureAwait(false);
-        var state = (await ExchangersAsync(domain, hosts.Names, ours, cancellationToken).ConfigureAwait(false)).State;
-        var isFound = state != RecordState.Missing ? state == RecordState.Right
-            : await IsOursAsync(domain, hosts.Names, ours, cancellationToken).ConfigureAwait(false);
-        return isFound == true ? RecordState.Right : isFound is null || !areKnown ? RecordState.Unknown : state;
+        var record = await ExchangersAsync(domain, hosts.Names, ours, cancellationToken).ConfigureAwait(false);
+        if (record.State == RecordState.Right)
+        {
+            return RecordState.Right;
+        }
+
+        if (record.State == RecordState.Missing)
+        {
+            var isOurs = await IsOursAsync(domain, hosts.Names, ours, cancellationToken).ConfigureAwait(false);
+            if (isOurs is null)
+            {
+                return RecordState.Unknown;
+            }
+
+            if (isOurs.Value)
+            {
+                return RecordState.Right;
+            }
+        }
+
+        return areKnown ? record.State : RecordState.Unknown;
+    }
+
+    /// <summary>Returns the addresses from which the domain's mail is sent.</summary>
+    /// <param name="resolved">The addresses of this server's host names.</param>
+    private static ImmutableArray<IPAddress> SendersOf(MailHosts hosts, ImmutableArray<IPAddress> resolved)
+    {
+        if (hosts.SendsFromPoolsOnly)
+        {
+            return hosts.PoolAddresses;
+        }
+
+        var own = hosts.Addresses.IsDefaultOrEmpty ? resolved : hosts.Addresses;
+        return hosts.PoolAddresses.AddRange(own);
     }
 
     private async ValueTask<PublishedRecord> ExchangersAsync(
@@ -78,11 +107,11 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
         var answer = await dns.ExchangersAsync(domain, cancellationToken).ConfigureAwait(false);
         ImmutableArray<MailExchanger> found =
             answer.Records.IsDefault ? [] : [.. answer.Records.OrderBy(static each => each.Preference)];
+        var wanted = names.Select(static name => $"10 {name}.");
+        var published = found.Select(static each => FormattableString.Invariant($"{each.Preference} {each.Host}."));
         var record = new PublishedRecord(
-            domain, "MX", string.Join(" | ", names.Select(static name => $"10 {name}.")),
-            string.Join(
-                " | ", found.Select(static each => FormattableString.Invariant($"{each.Preference} {each.Host}."))),
-            RecordState.Right, "Mail for the domain is delivered to this server.");
+            domain, "MX", string.Join(" | ", wanted), string.Join(" | ", published), RecordState.Right,
+            "Mail for the domain is delivered to this server.");
         if (answer.Status == DnsStatus.Unavailable)
         {
             return Unknown(record);
@@ -96,50 +125,59 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
             };
         }
 
-        var (isFirstOurs, areKnown, others) = (false, true, 0);
+        var isFirstOurs = false;
+        var areKnown = true;
+        var hasOthers = false;
         foreach (var exchanger in found)
         {
             var isOurs = await IsOursAsync(exchanger.Host, names, ours, cancellationToken).ConfigureAwait(false);
             areKnown &= isOurs is not null;
-            others += isOurs == true ? 0 : 1;
+            hasOthers |= isOurs != true;
             isFirstOurs |= isOurs == true && exchanger.Preference == found[0].Preference;
         }
 
-        return (isFirstOurs, others) switch
+        if (!isFirstOurs && !areKnown)
         {
-            (false, _) when !areKnown => Unknown(record),
-            (true, 0) => record,
-            (true, _) => record with
+            return Unknown(record);
+        }
+
+        if (!isFirstOurs)
+        {
+            return Different(record, "The preferred MX is another host.");
+        }
+
+        if (hasOthers)
+        {
+            return record with
             {
                 Why = "Mail for the domain is delivered to this server. The other MX hosts must relay their mail here.",
-            },
-            _ => record with { State = RecordState.Different, Why = "The preferred MX is another host." },
-        };
+            };
+        }
+
+        return record;
     }
 
     private async ValueTask<PublishedRecord> SpfAsync(
         string domain, MailHosts hosts, ImmutableArray<IPAddress> senders, CancellationToken cancellationToken)
     {
         var answer = await dns.TextsAsync(domain, cancellationToken).ConfigureAwait(false);
-        string[] found =
-        [
-            .. answer.Records.IsDefault ? [] : answer.Records.Where(
-                static text => !SpfSelection.Of([text], SpfScope.Spf).IsEmpty),
-        ];
-        var own = (hosts.Addresses.IsDefaultOrEmpty
-            ? hosts.Names.Select(static name => $"a:{name}") : hosts.Addresses.Select(MechanismOf))
-            .Concat(hosts.PoolAddresses.Select(MechanismOf));
+        string[] found = answer.Records.IsDefault ? [] : [.. answer.Records.Where(IsSpf)];
         var record = new PublishedRecord(
-            domain, "TXT", $"v=spf1 {string.Join(' ', own)} ~all", string.Join(" | ", found), RecordState.Right,
+            domain, "TXT", WantedSpf(hosts), string.Join(" | ", found), RecordState.Right,
             "The SPF record allows this server to send mail for the domain.");
         if (answer.Status == DnsStatus.Unavailable)
         {
             return Unknown(record);
         }
 
-        if (found.Length != 1)
+        if (found.Length > 1)
         {
-            return found.Length > 1 ? Several(record) : record with
+            return Several(record);
+        }
+
+        if (found.Length == 0)
+        {
+            return record with
             {
                 State = RecordState.Missing, Why = "Without SPF, receivers may treat the domain's mail as spam.",
             };
@@ -153,22 +191,35 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
         foreach (var sender in senders)
         {
             var question = SpfQuestion.OfMailFrom(sender, $"postmaster@{domain}", hosts.Names[0], hosts.Names[0]);
-            var result = (await new SpfCheck(dns, time).CheckAsync(question, cancellationToken).ConfigureAwait(false))
-                .Code;
-            if (result != OriginResult.Pass)
+            var result = await new SpfCheck(dns, time).CheckAsync(question, cancellationToken).ConfigureAwait(false);
+            if (result.Code != OriginResult.Pass)
             {
-                return result == OriginResult.TempError ? Unknown(record) : record with
-                {
-                    State = RecordState.Different,
-                    Why = result == OriginResult.PermError
-                        ? "The SPF record has a syntax error, refers to a missing record, or needs too many lookups."
-                        : $"The SPF record does not allow {sender}, which sends the domain's mail.",
-                };
+                return SpfFailure(record, result.Code, sender);
             }
         }
 
         return record;
     }
+
+    private static bool IsSpf(string text) => !SpfSelection.Of([text], SpfScope.Spf).IsEmpty;
+
+    private static string WantedSpf(MailHosts hosts)
+    {
+        var own = hosts.Addresses.IsDefaultOrEmpty
+            ? hosts.Names.Select(static name => $"a:{name}")
+            : hosts.Addresses.Select(MechanismOf);
+        var mechanisms = own.Concat(hosts.PoolAddresses.Select(MechanismOf));
+        return $"v=spf1 {string.Join(' ', mechanisms)} ~all";
+    }
+
+    private static PublishedRecord SpfFailure(PublishedRecord record, OriginResult result, IPAddress sender) =>
+        result switch
+        {
+            OriginResult.TempError => Unknown(record),
+            OriginResult.PermError => Different(
+                record, "The SPF record has a syntax error, refers to a missing record, or needs too many lookups."),
+            _ => Different(record, $"The SPF record does not allow {sender}, which sends the domain's mail."),
+        };
 
     private static string MechanismOf(IPAddress address) =>
         (address.AddressFamily == AddressFamily.InterNetwork ? "ip4:" : "ip6:") + address;
@@ -178,9 +229,14 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
         var name = SigningKeys.RecordName(key);
         var (record, found) = await TextAsync(
             name, SigningKeys.RecordText(key), static _ => true, cancellationToken).ConfigureAwait(false);
+        if (found.Length == 0 && record.State == RecordState.Unknown)
+        {
+            return record;
+        }
+
         if (found.Length == 0)
         {
-            return record.State == RecordState.Unknown ? record : record with
+            return record with
             {
                 Why = key.IsActive
                     ? "Mail is signed with this key, but receivers cannot verify it without this record."
@@ -188,22 +244,58 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
             };
         }
 
-        string? Tag(string tag) => TagList.Find(found[0], tag);
-        var published = TagList.WithoutWhite(Tag("p") ?? "");
+        if (found.Length > 1)
+        {
+            return Different(record, "There are several records at this name, and receivers may use any of them.");
+        }
+
+        if (FaultOfKeyRecord(key, found[0]) is { } fault)
+        {
+            return Different(record, fault);
+        }
+
+        return record with { Why = "Receivers can verify signatures made with this key." };
+    }
+
+    /// <summary>Returns why receivers cannot verify the key's signatures with this record, or null.</summary>
+    private static string? FaultOfKeyRecord(SigningKey key, string text)
+    {
+        var version = TagList.Find(text, "v") ?? "DKIM1";
+        if (version != "DKIM1")
+        {
+            return "This is not a DKIM record: it must begin with v=DKIM1.";
+        }
+
+        var publishedKey = TagList.WithoutWhite(TagList.Find(text, "p") ?? "");
+        if (publishedKey.Length == 0)
+        {
+            return "The record revokes the key (p= is empty).";
+        }
+
         var kind = key.Algorithm == SigningKeys.Ed25519 ? "ed25519" : "rsa";
-        var why =
-            found.Length > 1 ? "There are several records at this name, and receivers may use any of them."
-            : (Tag("v") ?? "DKIM1") != "DKIM1" ? "This is not a DKIM record: it must begin with v=DKIM1."
-            : published.Length == 0 ? "The record revokes the key (p= is empty)."
-            : !SigningKeys.IsPublicKeyOf(key, published) || (Tag("k") ?? "rsa") != kind
-                ? "The record has another key."
-            : !Allows(Tag("h"), "sha256") ? "The record does not allow SHA-256 signatures (h=)."
-            : !Allows(Tag("s"), "email") ? "The record does not allow the key to be used for email (s=)."
-            : Allows(Tag("t") ?? "", "y") ? "The record is in test mode (t=y), so receivers may ignore signatures."
-            : null;
-        return why is null
-            ? record with { Why = "Receivers can verify signatures made with this key." }
-            : record with { State = RecordState.Different, Why = why };
+        var publishedKind = TagList.Find(text, "k") ?? "rsa";
+        if (!SigningKeys.IsPublicKeyOf(key, publishedKey) || publishedKind != kind)
+        {
+            return "The record has another key.";
+        }
+
+        if (!Allows(TagList.Find(text, "h"), "sha256"))
+        {
+            return "The record does not allow SHA-256 signatures (h=).";
+        }
+
+        if (!Allows(TagList.Find(text, "s"), "email"))
+        {
+            return "The record does not allow the key to be used for email (s=).";
+        }
+
+        var flags = TagList.Find(text, "t") ?? "";
+        if (Allows(flags, "y"))
+        {
+            return "The record is in test mode (t=y), so receivers may ignore signatures.";
+        }
+
+        return null;
     }
 
     /// <param name="list">A colon-separated list. Null means that the tag is absent, which allows everything.</param>
@@ -233,25 +325,42 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
 
             if (texts.Length > 0)
             {
-                (record, found) = (record with { Found = above.Found, State = above.State }, texts);
+                record = record with { Found = above.Found, State = above.State };
+                found = texts;
             }
+        }
+
+        return JudgePolicy(record, found);
+    }
+
+    private static PublishedRecord JudgePolicy(PublishedRecord record, string[] found)
+    {
+        if (found.Length == 0 && record.State == RecordState.Unknown)
+        {
+            return record;
         }
 
         if (found.Length == 0)
         {
-            return record.State == RecordState.Unknown ? record : record with
+            return record with
             {
                 Why = "Large providers require DMARC. With p=none you get reports, and delivery is not affected.",
             };
         }
 
-        var policy = TagList.Find(found[0], "p")?.ToLowerInvariant();
-        return found.Length > 1 ? Several(record)
-            : policy is not (null or "none" or "quarantine" or "reject")
-                ? record with { State = RecordState.Different, Why = "p= must be none, quarantine or reject." }
-            : policy is null or "none"
-                ? record with { Why = "DMARC only monitors. Use p=quarantine to have forged mail treated as spam." }
-            : record with { Why = "The DMARC policy tells receivers how to handle forged mail." };
+        if (found.Length > 1)
+        {
+            return Several(record);
+        }
+
+        return TagList.Find(found[0], "p")?.ToLowerInvariant() switch
+        {
+            null or "none" =>
+                record with { Why = "DMARC only monitors. Use p=quarantine to have forged mail treated as spam." },
+            "quarantine" or "reject" =>
+                record with { Why = "The DMARC policy tells receivers how to handle forged mail." },
+            _ => Different(record, "p= must be none, quarantine or reject."),
+        };
     }
 
     private ValueTask<(PublishedRecord Record, string[] Found)> PolicyOfAsync(
@@ -268,10 +377,8 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
         {
             RecordState.Unknown => record,
             RecordState.Missing => record with { Why = $"Optional. With this record the domain {use}." },
-            _ when found.Length > 1 || string.IsNullOrEmpty(TagList.Find(found[0], tag)) => record with
-            {
-                State = RecordState.Different, Why = $"There must be exactly one record, with {tag}=.",
-            },
+            _ when found.Length > 1 || string.IsNullOrEmpty(TagList.Find(found[0], tag)) =>
+                Different(record, $"There must be exactly one record, with {tag}=."),
             _ => record with { Why = $"The domain {use}." },
         };
     }
@@ -285,33 +392,45 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
         var answer = await dns.ServicesAsync(name, cancellationToken).ConfigureAwait(false);
         ImmutableArray<ServiceHost> found =
             answer.Records.IsDefault ? [] : [.. answer.Records.OrderBy(static each => each.Priority)];
+        var target = service.Host ?? names[0];
+        var published = found.Select(
+            static each => FormattableString.Invariant($"{each.Priority} {each.Weight} {each.Port} {each.Host}."));
         var record = new PublishedRecord(
-            name, "SRV", FormattableString.Invariant($"0 1 {service.Port} {service.Host ?? names[0]}."),
-            string.Join(" | ", found.Select(static each => FormattableString.Invariant(
-                $"{each.Priority} {each.Weight} {each.Port} {each.Host}."))),
+            name, "SRV", FormattableString.Invariant($"0 1 {service.Port} {target}."), string.Join(" | ", published),
             RecordState.Right, "Mail clients use this record to find the server.");
+        if (found.IsEmpty && answer.Status == DnsStatus.Unavailable)
+        {
+            return Unknown(record);
+        }
+
         if (found.IsEmpty)
         {
-            return answer.Status == DnsStatus.Unavailable ? Unknown(record) : record with
+            return record with
             {
                 State = RecordState.Missing,
-                Why = "Optional. Mail clients use it to find the server"
-                    + (service.Name == AutodiscoverService ? "."
-                        : service.Name is "caldavs" or "carddavs" ? " for calendars and contacts (RFC 6764)."
-                        : service.Name == "jmap" ? " for JMAP (RFC 8620)."
-                        : " (RFC 6186)."),
+                Why = "Optional. Mail clients use it to find the server" + PurposeOf(service),
             };
         }
 
-        var isOurs = await IsOursAsync(found[0].Host, [.. names, service.Host ?? names[0]], ours, cancellationToken)
-            .ConfigureAwait(false);
-        return isOurs is null ? Unknown(record) : isOurs.Value ? record : record with
+        var preferred = found[0].Host;
+        var isOurs = await IsOursAsync(preferred, [.. names, target], ours, cancellationToken).ConfigureAwait(false);
+        return isOurs switch
         {
-            State = RecordState.Different,
-            Why = found[0].Host.Length == 0
-                ? "The record disables the service." : "The record points to another server.",
+            null => Unknown(record),
+            true => record,
+            false when preferred.Length == 0 => Different(record, "The record disables the service."),
+            false => Different(record, "The record points to another server."),
         };
     }
+
+    /// <summary>Returns the end of the sentence that says what a missing SRV record is for.</summary>
+    private static string PurposeOf(MailService service) => service.Name switch
+    {
+        AutodiscoverService => ".",
+        "caldavs" or "carddavs" => " for calendars and contacts (RFC 6764).",
+        "jmap" => " for JMAP (RFC 8620).",
+        _ => " (RFC 6186).",
+    };
 
     /// <summary>
     /// Whether a host is this server, by name or by address; a name in the tenant's domain may point here too. Returns
@@ -320,13 +439,23 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
     private async ValueTask<bool?> IsOursAsync(
         string host, ImmutableArray<string> names, ImmutableArray<IPAddress> ours, CancellationToken cancellationToken)
     {
-        if (host.Length == 0 || names.Contains(host, StringComparer.OrdinalIgnoreCase))
+        if (host.Length == 0)
         {
-            return host.Length > 0;
+            return false;
+        }
+
+        if (names.Contains(host, StringComparer.OrdinalIgnoreCase))
+        {
+            return true;
         }
 
         var found = await AddressesAsync([host], cancellationToken).ConfigureAwait(false);
-        return found.Addresses.Any(ours.Contains) ? true : found.AreKnown ? false : null;
+        if (found.Addresses.Any(ours.Contains))
+        {
+            return true;
+        }
+
+        return found.AreKnown ? false : null;
     }
 
     /// <summary>Whether the name has a TXT record with this text. Returns null if the lookup fails.</summary>
@@ -351,10 +480,11 @@ public sealed partial class DomainRecords(IDnsLookup dns, TimeProvider time)
         return (answer.Status == DnsStatus.Unavailable ? Unknown(record) : record, found);
     }
 
-    private static PublishedRecord Several(PublishedRecord record) => record with
-    {
-        State = RecordState.Different, Why = "Only one such record is allowed; receivers ignore them all.",
-    };
+    private static PublishedRecord Different(PublishedRecord record, string why) =>
+        record with { State = RecordState.Different, Why = why };
+
+    private static PublishedRecord Several(PublishedRecord record) =>
+        Different(record, "Only one such record is allowed; receivers ignore them all.");
 
     private static PublishedRecord Unknown(PublishedRecord record) =>
         record with { State = RecordState.Unknown, Why = "The DNS lookup failed. Try again later." };
