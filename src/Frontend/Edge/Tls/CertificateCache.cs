@@ -22,6 +22,8 @@ internal sealed record CertificateFiles(IReadOnlyList<string> Names, string Cert
 /// </summary>
 internal sealed class CertificateCache : IDisposable
 {
+    private const string ServerAuthenticationOid = "1.3.6.1.5.5.7.3.1";
+
     private readonly LoadedFiles<Entry>[] _entries;
     private readonly string[] _files;
     private readonly bool _isSelfSigned;
@@ -40,7 +42,12 @@ internal sealed class CertificateCache : IDisposable
         {
             lock (_gate)
             {
-                return _options is { IsFaulted: false } ? _options : _options = Task.Run(CreateOptions);
+                if (_options is null || _options.IsFaulted)
+                {
+                    _options = Task.Run(CreateOptions);
+                }
+
+                return _options;
             }
         }
 
@@ -64,22 +71,8 @@ internal sealed class CertificateCache : IDisposable
         }
 
         _files = [.. files.Select(static pair => pair.CertificateFile)];
-        _entries =
-        [
-            .. files.Select(pair => new LoadedFiles<Entry>(
-                [pair.CertificateFile, pair.KeyFile], () => Load(pair), time,
-                () => EdgeLog.CertificateReloaded(log, pair.CertificateFile),
-                problem => EdgeLog.CertificateBroken(log, problem))),
-        ];
-        Handshake = (_, hello, state, _) =>
-        {
-            // Clients send A-labels (RFC 6066 §3), which .NET decodes to Unicode.
-            var name = DomainName.ToAscii(hello.ServerName);
-            var keys = state as ServerKeys? ?? ServerKeys.All;
-            return Stored is null
-                ? new((FindFile(name, keys) ?? DefaultFile(keys)).GetOptionsAsync())
-                : PickAsync(Stored, name, keys);
-        };
+        _entries = [.. files.Select(pair => Watch(pair, time, log))];
+        Handshake = (_, hello, state, _) => SelectAsync(hello, state as ServerKeys? ?? ServerKeys.All);
     }
 
     /// <summary>False if there is no certificate, so TLS cannot be offered.</summary>
@@ -131,6 +124,19 @@ internal sealed class CertificateCache : IDisposable
             AllowRenegotiation = false,
         };
 
+    private ValueTask<SslServerAuthenticationOptions> SelectAsync(SslClientHelloInfo hello, ServerKeys keys)
+    {
+        // Clients send A-labels (RFC 6066 §3), which .NET decodes to Unicode.
+        var name = DomainName.ToAscii(hello.ServerName);
+        if (Stored is not null)
+        {
+            return PickAsync(Stored, name, keys);
+        }
+
+        var file = FindFile(name, keys) ?? DefaultFile(keys);
+        return new(file.GetOptionsAsync());
+    }
+
     private async ValueTask<SslServerAuthenticationOptions> PickAsync(
         StoredCertificates stored, string name, ServerKeys keys)
     {
@@ -139,29 +145,50 @@ internal sealed class CertificateCache : IDisposable
             return await file.GetOptionsAsync();
         }
 
-        var found = name.Length > 0 ? await stored.FindAsync(name) : null;
-        for (var index = 0; found is null && _isSelfSigned && index < HostNames.Count; index++)
+        if (name.Length > 0)
         {
-            found = await stored.FindAsync(HostNames[index]);
+            if (await stored.FindAsync(name) is { } ofName)
+            {
+                return ofName;
+            }
         }
 
-        return found ?? await DefaultFile(keys).GetOptionsAsync();
+        if (_isSelfSigned)
+        {
+            foreach (var hostName in HostNames)
+            {
+                if (await stored.FindAsync(hostName) is { } ofHost)
+                {
+                    return ofHost;
+                }
+            }
+        }
+
+        return await DefaultFile(keys).GetOptionsAsync();
     }
 
     private Entry? FindFile(string name, ServerKeys keys)
     {
-        Entry? first = null;
-        foreach (var entry in _isSelfSigned ? [] : _entries)
+        if (_isSelfSigned)
         {
-            if (entry.Value is var pair && pair.Names.Any(pattern => Covers(pattern, name)))
-            {
-                if (keys.HasFlag(pair.Key))
-                {
-                    return pair;
-                }
+            return null;
+        }
 
-                first ??= pair;
+        Entry? first = null;
+        foreach (var loaded in _entries)
+        {
+            var entry = loaded.Value;
+            if (!entry.Names.Any(pattern => Covers(pattern, name)))
+            {
+                continue;
             }
+
+            if (keys.HasFlag(entry.Key))
+            {
+                return entry;
+            }
+
+            first ??= entry;
         }
 
         return first;
@@ -171,17 +198,42 @@ internal sealed class CertificateCache : IDisposable
     private Entry DefaultFile(ServerKeys keys)
     {
         var first = _entries[0].Value;
-        return keys.HasFlag(first.Key) ? first : _entries.Select(static entry => entry.Value).FirstOrDefault(
-            other => keys.HasFlag(other.Key)
-                && (other.Names.Intersect(first.Names).Any() || other.Leaf.Subject == first.Leaf.Subject),
-            first);
+        if (keys.HasFlag(first.Key))
+        {
+            return first;
+        }
+
+        foreach (var loaded in _entries)
+        {
+            var other = loaded.Value;
+            if (keys.HasFlag(other.Key) && ShareName(other, first))
+            {
+                return other;
+            }
+        }
+
+        return first;
     }
 
-    private static bool Covers(string pattern, string name) =>
-        pattern.StartsWith("*.", StringComparison.Ordinal)
-            ? name.IndexOf('.', StringComparison.Ordinal) is > 0 and var dot
-                && name.AsSpan(dot).Equals(pattern.AsSpan(1), StringComparison.OrdinalIgnoreCase)
-            : name.Equals(pattern, StringComparison.OrdinalIgnoreCase);
+    private static bool ShareName(Entry one, Entry other) =>
+        one.Names.Intersect(other.Names).Any() || one.Leaf.Subject == other.Leaf.Subject;
+
+    private static bool Covers(string pattern, string name)
+    {
+        var isWildcard = pattern.StartsWith("*.", StringComparison.Ordinal);
+        if (!isWildcard)
+        {
+            return name.Equals(pattern, StringComparison.OrdinalIgnoreCase);
+        }
+
+        var dot = name.IndexOf('.', StringComparison.Ordinal);
+        return dot > 0 && name.AsSpan(dot).Equals(pattern.AsSpan(1), StringComparison.OrdinalIgnoreCase);
+    }
+
+    private static LoadedFiles<Entry> Watch(CertificateFiles files, TimeProvider time, ILogger log) => new(
+        [files.CertificateFile, files.KeyFile], () => Load(files), time,
+        () => EdgeLog.CertificateReloaded(log, files.CertificateFile),
+        problem => EdgeLog.CertificateBroken(log, problem));
 
     private static Entry Load(CertificateFiles files)
     {
@@ -190,14 +242,9 @@ internal sealed class CertificateCache : IDisposable
             var leaf = X509Certificate2.CreateFromPemFile(files.CertificateFile, files.KeyFile);
             var chain = new X509Certificate2Collection();
             chain.ImportFromPemFile(files.CertificateFile);
-            using var key = (AsymmetricAlgorithm?)leaf.GetRSAPrivateKey() ?? leaf.GetECDsaPrivateKey()
-                ?? throw new CryptographicException("Its key is neither RSA nor ECDSA.");
-            IReadOnlyList<string> names =
-                [.. (files.Names.Count > 0 ? files.Names : NamesIn(leaf)).Select(DomainName.ToAscii)];
-            return new Entry(names, leaf, [.. chain.Skip(1)], key is RSA ? ServerKeys.Rsa : key.KeySize switch
-            {
-                256 => ServerKeys.P256, 384 => ServerKeys.P384, _ => ServerKeys.P521,
-            });
+            var key = KeyTypeOf(leaf);
+            var names = files.Names.Count > 0 ? files.Names : NamesIn(leaf);
+            return new Entry([.. names.Select(DomainName.ToAscii)], leaf, [.. chain.Skip(1)], key);
         }
         catch (Exception e) when (
             e is CryptographicException or IOException or UnauthorizedAccessException or ArgumentException)
@@ -205,6 +252,24 @@ internal sealed class CertificateCache : IDisposable
             throw new CertificateException(
                 $"The certificate {files.CertificateFile} with the key {files.KeyFile} cannot be used: {e.Message}", e);
         }
+    }
+
+    private static ServerKeys KeyTypeOf(X509Certificate2 leaf)
+    {
+        using var rsa = leaf.GetRSAPrivateKey();
+        if (rsa is not null)
+        {
+            return ServerKeys.Rsa;
+        }
+
+        using var ecdsa = leaf.GetECDsaPrivateKey()
+            ?? throw new CryptographicException("Its key is neither RSA nor ECDSA.");
+        return ecdsa.KeySize switch
+        {
+            256 => ServerKeys.P256,
+            384 => ServerKeys.P384,
+            _ => ServerKeys.P521,
+        };
     }
 
     private static IEnumerable<string> NamesIn(X509Certificate2 certificate) =>
@@ -228,7 +293,7 @@ internal sealed class CertificateCache : IDisposable
         names.AddIpAddress(IPAddress.IPv6Loopback);
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, true));
-        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1")], false));
+        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(ServerAuthenticationOid)], false));
         using var certificate = request.CreateSelfSigned(now.AddDays(-1), now.AddYears(10));
         Directory.CreateDirectory(Path.GetDirectoryName(files.CertificateFile)!);
         Directory.CreateDirectory(Path.GetDirectoryName(files.KeyFile)!);
@@ -242,12 +307,13 @@ internal sealed class CertificateCache : IDisposable
     {
         var beside = path + ".new";
         File.Delete(beside);
-        using (var stream = new FileStream(beside, new FileStreamOptions
+        var options = new FileStreamOptions
         {
             Mode = FileMode.CreateNew,
             Access = FileAccess.Write,
             UnixCreateMode = mode,
-        }))
+        };
+        using (var stream = new FileStream(beside, options))
         {
             stream.Write(System.Text.Encoding.ASCII.GetBytes(text + "\n"));
         }
