@@ -29,17 +29,17 @@ internal static class Copy
         if (isMove && selection.IsReadOnly)
         {
             Folders.RefuseReadOnly(session);
+            return;
         }
-        else if (!isUid && !set.IsWithin(selection.View))
+
+        if (!isUid && !set.IsWithin(selection.View))
         {
             session.Bad("There is no such message");
+            return;
         }
-        else
-        {
-            ImmutableArray<FolderMessage> messages =
-                [.. selection.Find(set, isUid).Select(index => selection.View[index])];
-            Folders.Find(session, name, AccessRights.Insert, to => Put(session, messages, to, isMove, attempt: 1));
-        }
+
+        ImmutableArray<FolderMessage> named = [.. selection.Find(set, isUid).Select(index => selection.View[index])];
+        Folders.Find(session, name, AccessRights.Insert, to => BeginAttempt(session, named, to, isMove, attempt: 1));
     }
 
     /// <summary>
@@ -50,7 +50,8 @@ internal static class Copy
     {
         foreach (var message in named)
         {
-            if (view.IndexOf(message.Uid) is >= 0 and var index && view[index].Number == message.Number)
+            var index = view.IndexOf(message.Uid);
+            if (index >= 0 && view[index].Number == message.Number)
             {
                 yield return view[index];
             }
@@ -61,13 +62,14 @@ internal static class Copy
         }
     }
 
-    private static void Put(
+    /// <summary>Each attempt first refreshes the view, so that it works with the current messages and flags.</summary>
+    private static void BeginAttempt(
         ImapSession session, ImmutableArray<FolderMessage> named, FolderRow to, bool isMove, int attempt) =>
         session.Ask(
             new ImapEffect.Refresh(default),
-            opened => Put(session, named, opened.View ?? session.Selection!.View, to, isMove, attempt));
+            opened => RequestChange(session, named, opened.View ?? session.Selection!.View, to, isMove, attempt));
 
-    private static void Put(
+    private static void RequestChange(
         ImapSession session, ImmutableArray<FolderMessage> named, FolderView view, FolderRow to, bool isMove,
         int attempt)
     {
@@ -79,37 +81,58 @@ internal static class Copy
             return;
         }
 
-        var put = isMove ? Moving(messages, view, to.Id)
-            : new MailboxChange.Put(to.Id, [.. messages.Select(message => Of(message, view))]);
+        var put = isMove ? Moving(messages, view, to.Id) : Copying(messages, view, to.Id);
         var octets = isMove ? 0 : messages.Sum(static message => (long)message.Octets);
         var change = new ImapEffect.Change(put, octets) { Access = to.Access, Route = (session.Selection!.Role, to) };
         session.Ask(change, changed =>
         {
             // UIDs are told only to a user who may select the folder (RFC 4315 §3).
             var code = to.Rights.Has(AccessRights.Read) ? CopyUid(messages, changed.PartsMade(messages.Length)) : null;
-            if (isMove && code is not null)
+            if (isMove)
             {
-                // Send COPYUID before the expunges (RFC 6851 §4.3), even if a large MOVE stopped partway.
-                session.Output.Say($"* OK [{code}] Moved\r\n");
-            }
-
-            if (isMove && changed.Outcome == ChangeOutcome.Conflict && attempt < Expunge.AttemptsMax)
-            {
-                Put(session, named, to, isMove, attempt + 1);
-            }
-            else if (changed.Outcome != ChangeOutcome.Done)
-            {
-                Folders.Refuse(session, changed.Outcome);
-            }
-            else if (isMove)
-            {
-                session.Ok("MOVE completed", withModSeq: session.IsQresync);
+                EndMove(session, named, to, attempt, changed.Outcome, code);
             }
             else
             {
-                session.Ok("COPY completed", code);
+                EndCopy(session, changed.Outcome, code);
             }
         });
+    }
+
+    private static void EndCopy(ImapSession session, ChangeOutcome outcome, string? code)
+    {
+        if (outcome == ChangeOutcome.Done)
+        {
+            session.Ok("COPY completed", code);
+        }
+        else
+        {
+            Folders.Refuse(session, outcome);
+        }
+    }
+
+    private static void EndMove(
+        ImapSession session, ImmutableArray<FolderMessage> named, FolderRow to, int attempt, ChangeOutcome outcome,
+        string? code)
+    {
+        if (code is not null)
+        {
+            // Send COPYUID before the expunges (RFC 6851 §4.3), even if a large MOVE stopped partway.
+            session.Output.Say($"* OK [{code}] Moved\r\n");
+        }
+
+        if (outcome == ChangeOutcome.Done)
+        {
+            session.Ok("MOVE completed", withModSeq: session.IsQresync);
+        }
+        else if (outcome == ChangeOutcome.Conflict && attempt < Expunge.AttemptsMax)
+        {
+            BeginAttempt(session, named, to, isMove: true, attempt + 1);
+        }
+        else
+        {
+            Folders.Refuse(session, outcome);
+        }
     }
 
     /// <summary>The response code of RFC 4315 §3. Null if no message was copied.</summary>
@@ -129,6 +152,9 @@ internal static class Copy
     public static MailboxChange.Put Moving(ImmutableArray<FolderMessage> messages, FolderView from, FolderId to) => new(
         to, [.. messages.Select(message => Of(message, from))], from.Folder,
         [.. messages.Select(static message => message.Number)]);
+
+    private static MailboxChange.Put Copying(ImmutableArray<FolderMessage> messages, FolderView from, FolderId to) =>
+        new(to, [.. messages.Select(message => Of(message, from))]);
 
     private static PutMessage Of(FolderMessage message, FolderView view) => new(
         message.Body, message.Octets, message.WireOctets, message.Traits, message.InternalDate, message.Flags,
