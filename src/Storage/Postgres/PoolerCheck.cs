@@ -23,20 +23,27 @@ internal static class PoolerCheck
     public static async Task<int?> FindLimitAsync(
         PostgresDatabase database, DatabaseSource source, int needed, CancellationToken cancellationToken)
     {
-        await using var probes = database.CreateSource(
-            "mailcluster/doctor", static settings => (settings.Pooling, settings.Timeout) = (false, WaitSeconds));
-        var (held, sessions) = (new List<NpgsqlConnection>(), 0);
+        await using var probes = database.CreateSource("mailcluster/doctor", ConfigureProbes);
+        var held = new List<NpgsqlConnection>();
+        var sessions = 0;
         try
         {
             await using var first = await source.OpenAsync(cancellationToken).ConfigureAwait(false);
-            if (await Sql.ScalarAsync<int>(first, Session, cancellationToken).ConfigureAwait(false) == first.ProcessID)
+            var session = await Sql.ScalarAsync<int>(first, Session, cancellationToken).ConfigureAwait(false);
+            var isDirect = session == first.ProcessID;
+            if (isDirect)
             {
                 return null;
             }
 
-            while (held.Count < needed && needed > (sessions =
-                await Sql.ScalarAsync<int>(first, CountSessions, cancellationToken).ConfigureAwait(false)))
+            while (held.Count < needed)
             {
+                sessions = await Sql.ScalarAsync<int>(first, CountSessions, cancellationToken).ConfigureAwait(false);
+                if (sessions >= needed)
+                {
+                    break;
+                }
+
                 held.Add(await probes.OpenAsync(cancellationToken).ConfigureAwait(false));
             }
 
@@ -44,7 +51,12 @@ internal static class PoolerCheck
         }
         catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
         {
-            return sessions > 0 ? sessions : throw PostgresErrors.Unavailable(thrown);
+            if (sessions > 0)
+            {
+                return sessions;
+            }
+
+            throw PostgresErrors.Unavailable(thrown);
         }
         finally
         {
@@ -67,7 +79,19 @@ internal static class PoolerCheck
 
         await using var second = await source.OpenAsync(cancellationToken).ConfigureAwait(false);
         await using var transaction = await second.BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
-        return await Sql.ScalarAsync<int>(second, Session, cancellationToken).ConfigureAwait(false) == session
-            || await Sql.ScalarAsync<int>(first, Session, cancellationToken).ConfigureAwait(false) != session;
+        var sessionOfSecond = await Sql.ScalarAsync<int>(second, Session, cancellationToken).ConfigureAwait(false);
+        if (sessionOfSecond == session)
+        {
+            return true;
+        }
+
+        var sessionOfFirst = await Sql.ScalarAsync<int>(first, Session, cancellationToken).ConfigureAwait(false);
+        return sessionOfFirst != session;
+    }
+
+    private static void ConfigureProbes(NpgsqlConnectionStringBuilder settings)
+    {
+        settings.Pooling = false;
+        settings.Timeout = WaitSeconds;
     }
 }

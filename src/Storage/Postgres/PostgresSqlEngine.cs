@@ -13,6 +13,8 @@ internal sealed class PostgresSqlEngine(
 {
     public const string LockDirectory = $"SELECT pg_advisory_xact_lock({DirectoryLocks.WholeDirectory})";
 
+    private const long WholeDirectoryTurn = long.MinValue;
+
     /// <summary>All changes queue behind one that waits for the whole directory, so it lets them pass.</summary>
     private static readonly TimeSpan s_yield = TimeSpan.FromSeconds(1);
 
@@ -34,22 +36,35 @@ internal sealed class PostgresSqlEngine(
     /// <summary>The tokens that the caller's next write raises, or null if it is only bookkeeping.</summary>
     private ChangeTokens? CallerTokens => Bookkeeping.IsActive && !AuditScope.IsPending ? null : tokens;
 
-    public ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken) =>
-        Lookups.GroupedSession.Find(this) is { } group ? read(group) : pool.ReadAsync(
-            static (connection, call, stop) => call.Read(call.Engine.Session(connection, false, stop)),
-            (Read: read, Engine: this), cancellationToken);
+    public ValueTask<T> ReadAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken)
+    {
+        if (Lookups.GroupedSession.Find(this) is { } group)
+        {
+            return read(group);
+        }
 
-    public ValueTask<T> ReadByIndexAsync<T>(
-        Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken) =>
-        Lookups.GroupedSession.Find(this) is { } group ? read(group) : pool.LookUpAsync(
+        return pool.ReadAsync(
+            static (connection, call, stop) => call.Read(call.Engine.Session(connection, isTuned: false, stop)),
+            (Read: read, Engine: this), cancellationToken);
+    }
+
+    public ValueTask<T> ReadByIndexAsync<T>(Func<ISqlSession, ValueTask<T>> read, CancellationToken cancellationToken)
+    {
+        if (Lookups.GroupedSession.Find(this) is { } group)
+        {
+            return read(group);
+        }
+
+        return pool.LookUpAsync(
             static (lent, call, stop) => call.Read(call.Engine.Session(lent.Connection, lent.IsTuned, stop)),
             (Read: read, Engine: this), cancellationToken);
+    }
 
     public Task<T> WriteAsync<T>(Func<ISqlSession, ValueTask<T>> write, CancellationToken cancellationToken)
     {
         write = AuditScope.Join(write, time);
         return pool.WriteAsync(
-            (connection, stop) => write(Session(connection, false, stop)), cancellationToken, CallerTokens);
+            (connection, stop) => write(Session(connection, isTuned: false, stop)), cancellationToken, CallerTokens);
     }
 
     public async Task<bool> InsertIfChangedAsync(string sql, object?[] values, params SqlInsert[] inserts)
@@ -85,16 +100,14 @@ internal sealed class PostgresSqlEngine(
         // Locks are held in real time, whichever clock dates the rows.
         var clock = TimeProvider.System;
         var began = clock.GetTimestamp();
+
+        // Only the first attempt guesses its locks. Later ones look them up, because an object may have moved.
         for (var locks = DirectoryLocks.Guess(scope); ; locks = null)
         {
             locks ??= await ReadAsync(session => DirectoryLocks.FindAsync(session, scope), cancellationToken)
                 .ConfigureAwait(false);
-            if (await _turns.RunAsync(
-                locks.IsAll ? long.MinValue : locks.Keys.LastOrDefault(),
-                () => _connections.RunAsync(
-                    pool, () => TryAsync(session => LockAsync(session, locks), write, cancellationToken),
-                    cancellationToken),
-                cancellationToken).ConfigureAwait(false) is { } done)
+            var attempt = await TryInTurnAsync(locks).ConfigureAwait(false);
+            if (attempt is { } done)
             {
                 feed.Raise(done.Notices);
                 return done.Outcome;
@@ -105,7 +118,21 @@ internal sealed class PostgresSqlEngine(
                 throw new StoreUnavailableException("Another change of the directory is still running.");
             }
 
-            await Task.Delay(locks.IsAll ? s_yield : TimeSpan.Zero, clock, cancellationToken).ConfigureAwait(false);
+            var pause = locks.IsAll ? s_yield : TimeSpan.Zero;
+            await Task.Delay(pause, clock, cancellationToken).ConfigureAwait(false);
+        }
+
+        // An attempt waits for its tenant's turn, then for a connection, and then for the locks in the database.
+        Task<NoticedChange<T>?> TryInTurnAsync(DirectoryLocks locks)
+        {
+            var turn = locks.IsAll ? WholeDirectoryTurn : locks.Keys.LastOrDefault();
+            return _turns.RunAsync(turn, TryWithConnectionAsync, cancellationToken);
+
+            Task<NoticedChange<T>?> TryWithConnectionAsync() =>
+                _connections.RunAsync(pool, TryWithLocksAsync, cancellationToken);
+
+            Task<NoticedChange<T>?> TryWithLocksAsync() =>
+                TryAsync(session => LockAsync(session, locks), write, cancellationToken);
         }
 
         async ValueTask<bool> LockAsync(ISqlSession session, DirectoryLocks locks)
@@ -116,7 +143,8 @@ internal sealed class PostgresSqlEngine(
             }
 
             _ = await locks.TakeAsync(session).ConfigureAwait(false);
-            return locks.Cover(await DirectoryLocks.FindAsync(session, scope).ConfigureAwait(false));
+            var needed = await DirectoryLocks.FindAsync(session, scope).ConfigureAwait(false);
+            return locks.Cover(needed);
         }
     }
 
@@ -128,30 +156,11 @@ internal sealed class PostgresSqlEngine(
         Func<ISqlSession, ValueTask<bool>> takeLocks, Func<ISqlSession, ValueTask<NoticedChange<T>>> write,
         CancellationToken cancellationToken)
     {
-        var (hasBegun, isNotifying) = (false, false);
+        var hasBegun = false;
+        var isNotifying = false;
         try
         {
-            return await pool.WriteAsync<NoticedChange<T>?>(
-                async (connection, stop) =>
-                {
-                    var session = Session(connection, false, stop);
-                    hasBegun = await takeLocks(session).ConfigureAwait(false);
-                    if (!hasBegun)
-                    {
-                        return null;
-                    }
-
-                    var done = await write(session).ConfigureAwait(false);
-                    if (!done.Notices.IsEmpty)
-                    {
-                        _ = await feed.NotifyAsync(session, done.Notices).ConfigureAwait(false);
-                        await _notifying.EnterAsync(feed, stop).ConfigureAwait(false);
-                        isNotifying = true;
-                    }
-
-                    return done;
-                },
-                cancellationToken, CallerTokens).ConfigureAwait(false);
+            return await pool.WriteAsync(LockAndWriteAsync, cancellationToken, CallerTokens).ConfigureAwait(false);
         }
         catch (StoreUnavailableException thrown) when (
             !hasBegun && thrown.InnerException is PostgresException error && PostgresErrors.IsPassing(error))
@@ -169,6 +178,26 @@ internal sealed class PostgresSqlEngine(
             {
                 _notifying.Leave(feed);
             }
+        }
+
+        async ValueTask<NoticedChange<T>?> LockAndWriteAsync(NpgsqlConnection connection, CancellationToken stop)
+        {
+            var session = Session(connection, isTuned: false, stop);
+            hasBegun = await takeLocks(session).ConfigureAwait(false);
+            if (!hasBegun)
+            {
+                return null;
+            }
+
+            var done = await write(session).ConfigureAwait(false);
+            if (!done.Notices.IsEmpty)
+            {
+                _ = await feed.NotifyAsync(session, done.Notices).ConfigureAwait(false);
+                await _notifying.EnterAsync(feed, stop).ConfigureAwait(false);
+                isNotifying = true;
+            }
+
+            return done;
         }
     }
 }
