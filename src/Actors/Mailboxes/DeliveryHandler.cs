@@ -104,15 +104,20 @@ internal readonly struct DeliveryHandler(
         var allEvents = events is [var only] ? only : new MailboxEvent.Several(events);
         var write = new PendingWrite(deliver.Unit, allEvents, ActorRefs.Nobody)
         {
-            // The reply is never sent. If it is a Changed, a failure reloads the mailbox (see CommitHandler), which
-            // drops the keywords that were not stored.
-            Reply = addsKeywords ? MailboxProtocol.Changed.Not(isConflict: false) : MailboxProtocol.Removed.Yes,
+            Reply = UnsentReply(reloadsOnFailure: addsKeywords),
             IsAnswered = false,
             IsFiled = true,
             Then = afterCommit,
         };
         return new Joined(status, write);
     }
+
+    /// <summary>
+    /// A delivery sends no reply, but <see cref="CommitHandler"/> reloads the mailbox after a failed write whose reply
+    /// is a Changed. The reload drops the keywords that were not stored.
+    /// </summary>
+    private static object UnsentReply(bool reloadsOnFailure) =>
+        reloadsOnFailure ? MailboxProtocol.Changed.Not(isConflict: false) : MailboxProtocol.Removed.Yes;
 
     private FolderDecision DecideCopy(FolderId folder, PutMessage message, DateTimeOffset now)
     {
