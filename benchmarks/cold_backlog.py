@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable
 from typing import NamedTuple
 
-import scale
+import seeded
 from cold_cluster import PACKING, ColdCluster
 from rig.meters import Meter
 from rig.report import progress
@@ -62,7 +62,7 @@ def fill(cluster: ColdCluster, tenant: str, messages: int) -> None:
     """Adds a tenant whose plain messages are held back. Their rows alternate, as if the mail had come in turn."""
     cluster.nodes[0].add_users(tenant, [f"{tenant}-{number}@{tenant}.test" for number in range(MAILBOXES)])
     cluster.hold(f"{tenant}-%")
-    first_body = cluster.database.number(f"SELECT greatest(max(id) + 1, {scale.FIRST_BODY}) FROM body")
+    first_body = cluster.database.number(f"SELECT greatest(max(id) + 1, {seeded.FIRST_BODY}) FROM body")
     cluster.database.run(f"""
         CREATE TEMPORARY TABLE chosen AS
             SELECT id AS mailbox, row_number() OVER () - 1 AS place FROM account WHERE folded LIKE '{tenant}-%';
@@ -109,7 +109,7 @@ def latency_during(cluster: ColdCluster, work: Callable[[], object]) -> Latency:
         with connect(cluster.server) as client:
             while not is_done.wait(0.02):
                 began = time.monotonic()
-                scale.deliver(client, scale.address(OTHER_TENANTS_USER))
+                seeded.deliver(client, seeded.address(OTHER_TENANTS_USER))
                 durations.append(1000 * (time.monotonic() - began))
         return durations
 

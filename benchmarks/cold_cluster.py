@@ -8,7 +8,7 @@ import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 
-import scale
+import seeded
 import servers
 from rig.nodes import HTTP
 from storage_clients import wait_until
@@ -28,7 +28,7 @@ class ColdCluster:
         self.state = state
         self.database = database
         self.bucket = bucket
-        self.nodes: list[scale.Node] = []
+        self.nodes: list[seeded.Node] = []
         self.running = contextlib.ExitStack()
 
     @property
@@ -46,7 +46,7 @@ class ColdCluster:
         own = {"Node__Name": name, "Node__JobDelay": "00:00:00", "Node__WarmUp": "00:00:00",
                "Cluster__Endpoint": f"127.0.0.1:{servers.search.free_port()}", "Cluster__LeaseDuration": "00:00:20",
                "Store__MasterKeyFile": str(self.state / "master.key")}
-        started = scale.start(str(folder), self.database.settings | self.bucket.settings | own | settings, [])
+        started = seeded.start(str(folder), self.database.settings | self.bucket.settings | own | settings, [])
         self.nodes.append(self.running.enter_context(started))
         wait_until("an even share of the shards", self.is_balanced, 0.5)
 

@@ -18,7 +18,7 @@ import cold_deletion
 import cold_reading
 import cold_size
 import mailmix
-import scale
+import seeded
 from cold_cluster import PACKING, cold_cluster
 from rig.report import Report, number, progress, table
 
@@ -71,7 +71,7 @@ def backlog_rows(backlog: cold_backlog.Backlog, messages: int) -> list[Row]:
             Row("Median delivery to another tenant, while packing, ms", backlog.beside_packing.median_ms),
             Row("Slowest delivery to another tenant, without packing, ms", backlog.quiet.longest_ms),
             Row("Slowest delivery to another tenant, while packing, ms", backlog.beside_packing.longest_ms,
-                1000 * scale.WAIT_SECONDS_MAX)]
+                1000 * seeded.WAIT_SECONDS_MAX)]
 
 
 def report(rows: list[Row], backlog: cold_backlog.Backlog, output: Report) -> int:

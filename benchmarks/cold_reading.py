@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 import mailmix
-import scale
+import seeded
 import servers
 from cold_cluster import ColdCluster
 
@@ -45,7 +45,7 @@ class Session:
     def __init__(self, server: servers.MailServer, user: int) -> None:
         self.socket = socket.create_connection(("127.0.0.1", server.imap_port), 300)
         self.replies = self.socket.makefile("rb", 1 << 20)
-        self.ask(f"LOGIN {scale.address(user)} pass{user:04}")
+        self.ask(f"LOGIN {seeded.address(user)} pass{user:04}")
         self.ask("SELECT INBOX")
 
     def close(self) -> None:

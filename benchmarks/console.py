@@ -28,7 +28,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-import scale
+import seeded
 from rig.report import add_check, budget_code
 
 # These scripts have no type annotations.
@@ -89,7 +89,7 @@ def empty_dns() -> Iterator[str]:
         yield f"127.0.0.1:{server.getsockname()[1]}"
 
 
-def fill(node: scale.Node, users: int, domains: int) -> None:
+def fill(node: seeded.Node, users: int, domains: int) -> None:
     api = Client(node.port("http"), Path(node.state, "data/admin.token").read_text().strip())
     names = [f"customer{number}.test" for number in range(domains)]
     addresses = [f"member{number}@{name}" for name in names for number in range(users // domains)]
@@ -109,7 +109,7 @@ def fill(node: scale.Node, users: int, domains: int) -> None:
     api.post("administrators", name="tenant", password=PASSWORD, tenant="large")
     with node.smtp() as smtp:
         for address in addresses[::max(1, users // MESSAGES)]:
-            smtp.sendmail("sender@example.org", address, scale.MESSAGE)
+            smtp.sendmail("sender@example.org", address, seeded.MESSAGE)
 
 
 def find_pages(client: Client, first: list[str]) -> list[str]:
@@ -137,10 +137,10 @@ def measure(store: str, options: argparse.Namespace) -> bool:
     with tempfile.TemporaryDirectory() as state, open_store(state) as (settings, pids, _, _), empty_dns() as resolver:
         settings = {**settings, "Web__Bindings__0__Endpoint": "127.0.0.1:0", "Web__Bindings__0__Tls": "None",
                     "Outbound__Resolvers__0": resolver, "Cluster__LeaseDuration": "00:00:30"}
-        with scale.start(state, settings, pids) as node:
+        with seeded.start(state, settings, pids) as node:
             fill(node, options.users, options.domains)
             for name, password, first in (("host", PASSWORD, SEARCHES), ("tenant", PASSWORD, SEARCHES),
-                                          (scale.address(1), "pass0001", ["/console/user"])):
+                                          (seeded.address(1), "pass0001", ["/console/user"])):
                 client = Client(node.port("web"))
                 client.log_in(name, password)
                 pages = find_pages(client, first)

@@ -29,7 +29,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
-import scale
+import seeded
 import servers
 
 HOST = "127.0.0.1"
@@ -106,7 +106,7 @@ class User:
     """The clients of one user, who know how many messages INBOX must have."""
 
     def __init__(self, node: Node, number: int) -> None:
-        self.node, self.login = node, (scale.address(number), f"pass{number:04}")
+        self.node, self.login = node, (seeded.address(number), f"pass{number:04}")
         self.source = f"127.0.{1 + number // 250}.{1 + number % 250}"
         self.waits: list[float] = []
         self.imap = imaplib.IMAP4(HOST, node.port("imap"), PATIENCE_SECONDS)
@@ -123,7 +123,7 @@ class User:
         self.messages += added
 
     def append(self) -> None:
-        self.expect(self.imap.append("INBOX", "", "", scale.MESSAGE.encode()), 1)
+        self.expect(self.imap.append("INBOX", "", "", seeded.MESSAGE.encode()), 1)
 
     def copy(self) -> None:
         self.expect(self.imap.copy("1", "INBOX"), 1)
@@ -140,7 +140,7 @@ class User:
 
     def smtp(self) -> None:
         with smtplib.SMTP(HOST, self.node.port("smtp"), "client.test", PATIENCE_SECONDS, (self.source, 0)) as session:
-            session.sendmail("sender@example.org", self.login[0], scale.MESSAGE)
+            session.sendmail("sender@example.org", self.login[0], seeded.MESSAGE)
         self.messages += 1
 
     def work(self, is_over: threading.Event) -> str | None:

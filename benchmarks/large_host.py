@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import console
-import scale
+import seeded
 import servers
 
 SMALL_USERS, USERS_PER_TENANT, DESTINATIONS = 100, 20, 1000
@@ -37,7 +37,7 @@ def shard_of(domain: str) -> int:
 class Host:
     """A database, and one node on it."""
 
-    node: scale.Node
+    node: seeded.Node
 
     def __init__(self, users: int, state: str, database: servers.Postgres, resolver: str) -> None:
         self.users, self.state, self.database = users, state, database
@@ -50,7 +50,7 @@ class Host:
 
     @contextlib.contextmanager
     def running(self) -> Iterator[None]:
-        with scale.start(self.state, self.settings, self.database.pids) as self.node:
+        with seeded.start(self.state, self.settings, self.database.pids) as self.node:
             yield
 
     def fill(self) -> None:
@@ -77,7 +77,7 @@ class Host:
             time.sleep(START_SECONDS)
             return 1000 * (float(self.node.server.m.cpu()) - before)
 
-    def work(self) -> Iterator[tuple[str, list[scale.Work]]]:
+    def work(self) -> Iterator[tuple[str, list[seeded.Work]]]:
         """Yields the samples of each measurement after its warm-up. No sample's user is in the node's caches."""
         def rcpt(address: str, expected: tuple[int, ...] = (250,)) -> None:
             smtp.mail("sender@example.org")
@@ -98,7 +98,7 @@ class Host:
             rcpt(self.addresses(0)[0], (250, 450))
             time.sleep(1.5)  # the greylist lets a client pass once it has retried
             steps: dict[str, Callable[[str], None]] = {
-                "RCPT": rcpt, "delivery": functools.partial(scale.deliver, smtp), "IMAP login": log_in}
+                "RCPT": rcpt, "delivery": functools.partial(seeded.deliver, smtp), "IMAP login": log_in}
             for fifth, (name, step) in enumerate(steps.items(), 2):
                 for address in self.addresses(0) + self.addresses(1):
                     step(address)
@@ -171,7 +171,7 @@ def report(small: Host, large: Host) -> bool:
     print(f"\n| CPU time | {small.users:,} mailboxes, ms | {large.users:,}, ms | ratio |\n|---|---|---|---|")
     for name, few, many in costs(small, large):
         print(f"| {name} | {few:.2f} | {many:.2f} | {many / few:.2f} |", flush=True)
-        is_good &= many <= scale.RATIO_MAX * few
+        is_good &= many <= seeded.RATIO_MAX * few
     return is_good
 
 

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import scale
+import seeded
 from rig.delay import delayed
 
 # These scripts have no type annotations.
@@ -167,7 +167,7 @@ def mailcluster(bucket: Bucket | None) -> Iterator[MailServer]:
         settings = {**database.settings, **(bucket.settings if bucket else {}),
                     "Store__MasterKeyFile": f"{state}/master.key", "Cluster__LeaseDuration": "00:00:20",
                     "Imap__MaxConnectionsPerUser": "1000"}
-        with scale.start(state, settings, []) as node:
+        with seeded.start(state, settings, []) as node:
             yield MailServer(node.port("gateway"), node.port("imap"), node.pids, database, bucket,
                              bucket.directory if bucket else None)
 

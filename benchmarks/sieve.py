@@ -25,7 +25,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import scale
+import seeded
 from rig.report import add_check, budget_code
 
 # These scripts have no type annotations.
@@ -66,14 +66,14 @@ def mailcluster(is_postgres: bool) -> Iterator[Server]:
         settings, pids = stack.enter_context(search.postgres(None))[:2] if is_postgres else ({}, [])
         if is_postgres:
             settings = {**settings, "Cluster__LeaseDuration": "00:00:20"}
-        node = stack.enter_context(scale.start(state, settings, pids))
+        node = stack.enter_context(seeded.start(state, settings, pids))
         for user in (UNMATCHED, FILED):
             Path(state, "rules.sieve").write_text(script(user))
-            node.admin("sieve", "put", scale.address(user), f"{state}/rules.sieve", "--activate")
+            node.admin("sieve", "put", seeded.address(user), f"{state}/rules.sieve", "--activate")
 
         def filed() -> int:
             with imaplib.IMAP4("127.0.0.1", node.port("imap")) as client:
-                client.login(scale.address(FILED), f"pass{FILED:04}")
+                client.login(seeded.address(FILED), f"pass{FILED:04}")
                 return int(client.select("Lists")[1][0] or 0)
 
         yield Server(node.smtp, node.pids, filed)
@@ -110,7 +110,7 @@ def dovecot() -> Iterator[Server]:
             }}
             """)
         for user in (UNMATCHED, FILED):
-            home = Path(state, "users", scale.address(user))
+            home = Path(state, "users", seeded.address(user))
             home.mkdir(parents=True)
             (home / ".dovecot.sieve").write_text(script(user))
             os.utime(home / ".dovecot.sieve", (1, 1))  # older than its compiled form, which is then reused
@@ -126,7 +126,7 @@ def dovecot() -> Iterator[Server]:
             raise SystemExit("Dovecot did not start.")
 
         def filed() -> int:
-            status = ["mailbox", "status", "-u", scale.address(FILED), "messages", "Lists"]
+            status = ["mailbox", "status", "-u", seeded.address(FILED), "messages", "Lists"]
             return int(subprocess.check_output(["doveadm", "-c", configuration, *status]).split(b"=")[1])
 
         try:
@@ -147,10 +147,10 @@ def cpu_seconds(pids: list[int]) -> dict[int, float]:
 
 def microseconds(server: Server, user: int, messages: int) -> float:
     with server.connect() as client:
-        client.sendmail("alice@example.org", scale.address(user), MESSAGE)
+        client.sendmail("alice@example.org", seeded.address(user), MESSAGE)
         before = cpu_seconds(server.pids)
         for _ in range(messages):
-            client.sendmail("alice@example.org", scale.address(user), MESSAGE)
+            client.sendmail("alice@example.org", seeded.address(user), MESSAGE)
         return 1e6 * sum(now - before.get(pid, 0) for pid, now in cpu_seconds(server.pids).items()) / messages
 
 

@@ -34,7 +34,7 @@ from typing import NamedTuple
 
 import cold_mail
 import mailmix
-import scale
+import seeded
 import servers
 from rig.report import WRONG_RESULT, Report, add_check, table
 from storage_clients import connect, count, deliver_and_fetch, log_in, wait_until
@@ -112,7 +112,7 @@ def measure_index(server: servers.MailServer, existing: int, next_messages: list
         next_wal = []
         for last, message in enumerate(next_messages, total + 1):
             with connect(server) as sender:
-                sender.sendmail("sender@example.org", scale.address(USERS[0]), message)
+                sender.sendmail("sender@example.org", seeded.address(USERS[0]), message)
             client.select()
             time.sleep(2)  # The node writes the trace of the delivery a little later.
             database.run("CHECKPOINT")
@@ -131,7 +131,7 @@ def measure_memory(server: servers.MailServer, generator: mailmix.Generator) -> 
         sender = connect(server)
         sender.ehlo()
         sender.mail("sender@example.org")
-        sender.rcpt(scale.address(USERS[1]))
+        sender.rcpt(seeded.address(USERS[1]))
         if sender.docmd("DATA")[0] != 354:
             raise SystemExit("DATA was refused.")
         sender.send(unfinished)
@@ -159,7 +159,7 @@ def measure_memory(server: servers.MailServer, generator: mailmix.Generator) -> 
 
     unfinished = message(STALLED_UPLOAD_BYTES)
     with connect(server) as sender:
-        sender.sendmail("sender@example.org", scale.address(USERS[1]), message(STALLED_DOWNLOAD_BYTES))
+        sender.sendmail("sender@example.org", seeded.address(USERS[1]), message(STALLED_DOWNLOAD_BYTES))
     return {UPLOAD: per_connection(upload), DOWNLOAD: per_connection(download)}
 
 
@@ -167,7 +167,7 @@ def fill_by_imap(server: servers.MailServer, existing: int) -> None:
     """A copy in mdbox shares its message's file, so doubling a folder is cheap."""
     for user in USERS:
         with log_in(server, user) as client:
-            client.append("INBOX", "", "", scale.MESSAGE.encode())
+            client.append("INBOX", "", "", seeded.MESSAGE.encode())
             while (present := count(client)) < existing:
                 client.select()
                 client.copy(f"1:{min(present, existing - present)}", "INBOX")
@@ -178,9 +178,9 @@ def start_all(options: argparse.Namespace) -> Iterator[dict[str, servers.MailSer
     with (servers.postfix_and_dovecot() as peer, servers.mailcluster(None) as plain,
           servers.garage(options.garage) as bucket, servers.mailcluster(bucket) as with_objects):
         fill_by_imap(peer, options.existing)
-        head = f"decode('{scale.MESSAGE.encode().hex()}', 'hex')"
+        head = f"decode('{seeded.MESSAGE.encode().hex()}', 'hex')"
         for database in filter(None, (plain.database, with_objects.database)):
-            database.run(scale.fill_statements("folded LIKE 'user%'", options.existing, head) + "VACUUM ANALYZE;")
+            database.run(seeded.fill_statements("folded LIKE 'user%'", options.existing, head) + "VACUUM ANALYZE;")
         yield {PEER: peer, DATABASE: plain, OBJECTS: with_objects}
 
 

@@ -4,7 +4,7 @@ import smtplib
 import time
 from collections.abc import Callable
 
-import scale
+import seeded
 import servers
 
 MESSAGES_PER_FETCH = 100
@@ -21,7 +21,7 @@ def wait_until(what: str, condition: Callable[[], bool], interval: float = 0.2) 
 
 def log_in(server: servers.MailServer, user: int) -> imaplib.IMAP4:
     client = imaplib.IMAP4("127.0.0.1", server.imap_port, timeout=WAIT_SECONDS_MAX)
-    client.login(scale.address(user), f"pass{user:04}")
+    client.login(seeded.address(user), f"pass{user:04}")
     return client
 
 
@@ -37,7 +37,7 @@ def deliver_and_fetch(server: servers.MailServer, user: int, messages: list[byte
     with log_in(server, user) as reader, connect(server) as sender:
         before = count(reader)
         for message in messages:
-            sender.sendmail("sender@example.org", scale.address(user), message)
+            sender.sendmail("sender@example.org", seeded.address(user), message)
         wait_until("the deliveries", lambda: count(reader) == before + len(messages))
         reader.select()
         fetched: list[bytes] = []
@@ -49,4 +49,4 @@ def deliver_and_fetch(server: servers.MailServer, user: int, messages: list[byte
     # The servers add header fields, and Postfix may reorder messages.
     sent, received = (sorted(each.partition(b"\r\n\r\n")[2] for each in some) for some in (messages, fetched))
     if sent != received:
-        raise SystemExit(f"{scale.address(user)} returned other messages than were delivered.")
+        raise SystemExit(f"{seeded.address(user)} returned other messages than were delivered.")
