@@ -52,7 +52,8 @@ internal readonly struct CommitHandler(
     /// </summary>
     private static bool IsStateValidAfter(PendingWrite failed)
     {
-        if (failed is { Reply: MailboxProtocol.Changed, MayConflict: false })
+        var isChange = failed is { Reply: MailboxProtocol.Changed, MayConflict: false };
+        if (isChange || failed.AddsKeywords)
         {
             // The keywords and UIDVALIDITY that the write assigned are in memory but not in the store.
             return false;

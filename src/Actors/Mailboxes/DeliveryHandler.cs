@@ -104,20 +104,13 @@ internal readonly struct DeliveryHandler(
         var allEvents = events is [var only] ? only : new MailboxEvent.Several(events);
         var write = new PendingWrite(deliver.Unit, allEvents, ActorRefs.Nobody)
         {
-            Reply = UnsentReply(reloadsOnFailure: addsKeywords),
+            AddsKeywords = addsKeywords,
             IsAnswered = false,
             IsFiled = true,
             Then = afterCommit,
         };
         return new Joined(status, write);
     }
-
-    /// <summary>
-    /// A delivery sends no reply, but <see cref="CommitHandler"/> reloads the mailbox after a failed write whose reply
-    /// is a Changed. The reload drops the keywords that were not stored.
-    /// </summary>
-    private static object UnsentReply(bool reloadsOnFailure) =>
-        reloadsOnFailure ? MailboxProtocol.Changed.Not(isConflict: false) : MailboxProtocol.Removed.Yes;
 
     private FolderDecision DecideCopy(FolderId folder, PutMessage message, DateTimeOffset now)
     {

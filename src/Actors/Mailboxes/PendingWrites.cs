@@ -173,6 +173,9 @@ internal sealed class PendingWrite(CommitUnit unit, MailboxEvent? @event, IActor
     /// <summary>True for a delivery whose folders a filter has chosen.</summary>
     public bool IsFiled { get; init; }
 
+    /// <summary>True for a delivery that gives the mailbox new keywords.</summary>
+    public bool AddsKeywords { get; init; }
+
     /// <summary>The change, if the write creates folders and does nothing else.</summary>
     public MailboxChange.CreateFolders? Creation { get; init; }
 
