@@ -128,12 +128,23 @@ internal sealed record SendingSetting(string Name, SettingKind Kind, params Send
 
     public static string TextOf(int limit) => limit == 0 ? None : limit.ToString(CultureInfo.InvariantCulture);
 
-    public static bool Exceeds(string limit, string ceiling) =>
-        NumberOf(ceiling) is > 0 and var max && (NumberOf(limit) == 0 || NumberOf(limit) > max);
+    /// <summary>"none" exceeds every number, and nothing exceeds "none".</summary>
+    public static bool Exceeds(string limit, string ceiling)
+    {
+        var max = NumberOf(ceiling);
+        if (max == 0)
+        {
+            return false;
+        }
+
+        var number = NumberOf(limit);
+        return number == 0 || number > max;
+    }
 
     /// <summary>
     /// Returns the value of the most specific level that has one. A tenant's limit counts only while it does not
-    /// exceed the host's. The host's exception for a user lifts that limit, but the user's plan does not.
+    /// exceed the host's. The host's exception for a user lifts the tenant's default, unlike with quotas. The user's
+    /// plan does not.
     /// </summary>
     /// <param name="layers">From the most general to the most specific.</param>
     public SendingValue Resolve(params ReadOnlySpan<SendingLayer> layers)
@@ -142,22 +153,34 @@ internal sealed record SendingSetting(string Name, SettingKind Kind, params Send
         (string Text, SendingLevel Level)? ofTenant = null;
         foreach (var (level, values) in layers)
         {
-            if (values?.GetValueOrDefault(Name) is { } text)
+            if (values is null)
             {
-                (ofHost, ofTenant) = (new(text, level, IsTenants: false, text), null);
+                continue;
             }
-            else if (values?.GetValueOrDefault(PlansName) is { } planned && Levels.Contains(level))
+
+            if (values.TryGetValue(Name, out var text))
+            {
+                ofHost = new(text, level, IsTenants: false, text);
+
+                // The tenant's limit from a more general level no longer counts.
+                ofTenant = null;
+            }
+            else if (values.TryGetValue(PlansName, out var planned) && Levels.Contains(level))
             {
                 ofHost = new(planned, SendingLevel.Plan, IsTenants: false, planned);
             }
 
-            if (values?.GetValueOrDefault(TenantsName) is { } own)
+            if (values.TryGetValue(TenantsName, out var own))
             {
                 ofTenant = (own, level);
             }
         }
 
-        return ofTenant is { } lower && !Exceeds(lower.Text, ofHost.Text)
-            ? new(lower.Text, lower.Level, IsTenants: true, ofHost.Text) : ofHost;
+        if (ofTenant is not { } lower || Exceeds(lower.Text, ofHost.Text))
+        {
+            return ofHost;
+        }
+
+        return new(lower.Text, lower.Level, IsTenants: true, ofHost.Text);
     }
 }

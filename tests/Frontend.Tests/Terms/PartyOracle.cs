@@ -1,12 +1,18 @@
 namespace MailCluster.Frontend.Tests.Terms;
 
 /// <summary>
-/// The rules of docs/access.md for one tenant with one domain, without any code of the product. A place is "tenant",
-/// "domain" or a user. A switch is 1 for on and 0 for off. A plan is a place of the party "plan".
+/// The rules of docs/access.md and docs/sending.md for one tenant with one domain, without any code of the product. A
+/// place is "tenant", "domain" or a user. A switch is 1 for on and 0 for off. A plan is a place of the party "plan".
 /// </summary>
 internal sealed class PartyOracle
 {
     public const long Unlimited = long.MaxValue;
+
+    /// <summary>The sending limits that a user can have, with their options and the host's defaults.</summary>
+    public static readonly (string Name, string Option, long Default)[] SendingLimits =
+    [
+        ("userRecipientsPerHour", "--user-per-hour", 500), ("forwardRecipientsPerDay", "--forward-per-day", 20_000),
+    ];
 
     private readonly Dictionary<(string Who, string Place, string What), long?> _values = [];
     private readonly HashSet<(string Who, string User)> _suspensions = [];
@@ -34,7 +40,7 @@ internal sealed class PartyOracle
     public string[] Suspenders(string user) =>
         [.. _suspensions.Where(one => one.User == user).Select(one => one.Who).Order(StringComparer.Ordinal)];
 
-    /// <summary>A user whom the tenant adds again keeps the plan and the host's blocks, and nothing else.</summary>
+    /// <summary>A user whom the tenant adds again keeps only the plan, the host's blocks and sending limits.</summary>
     public void Forget(string user, string addedBy)
     {
         var inherits = addedBy != "host";
@@ -45,7 +51,8 @@ internal sealed class PartyOracle
             Plans.Remove(user);
         }
 
-        var blocks = _values.Keys.Where(key => inherits && key.Who == "host" && _values[key] == 0);
+        var blocks = _values.Keys.Where(
+            key => inherits && (IsSendingLimit(key.What) || (key.Who == "host" && _values[key] == 0)));
         _values.Keys.Where(key => key.Place == user).Except(blocks).ToList().ForEach(key => _values.Remove(key));
     }
 
@@ -113,6 +120,62 @@ internal sealed class PartyOracle
         {
             this["tenant", place, what] = plain;
         }
+    }
+
+    /// <summary>Unlike with quotas, the host's value for a user hides the tenant's default.</summary>
+    public long SendingLimit(string user, string what)
+    {
+        var tenantsDefault = this["host", user, what] is null ? this["tenant", "tenant", what] : null;
+        var ofTenant = this["tenant", user, what] ?? tenantsDefault ?? Unlimited;
+        return Math.Min(ofTenant, SendingCeiling(user, what));
+    }
+
+    /// <summary>Returns whether the tenant must be told that its default does not limit the user.</summary>
+    public bool IsAboveSendingDefault(string user, string what)
+    {
+        var isTenantsChoice = this["tenant", user, what] == SendingLimit(user, what);
+        return !isTenantsChoice && SendingLimit(user, what) > this["tenant", "tenant", what];
+    }
+
+    /// <summary>Returns false if the request must be refused.</summary>
+    /// <param name="isForm">A form sends only the fields that were changed.</param>
+    public bool SetSendingLimit(string who, string place, string what, long? value, bool isForm)
+    {
+        var isSame = this[who, place, what] == value;
+        if (isForm && isSame)
+        {
+            return true;
+        }
+
+        if (who == "tenant" && value > SendingCeiling(place, what))
+        {
+            return false;
+        }
+
+        this[who, place, what] = value;
+        if (who == "host" && (value is null || !isSame))
+        {
+            this["tenant", place, what] = null;
+        }
+
+        return true;
+    }
+
+    private static bool IsSendingLimit(string what) => SendingLimits.Any(limit => limit.Name == what);
+
+    private long SendingCeiling(string place, string what)
+    {
+        if ((this["host", place, what] ?? Planned(place, what)) is { } own)
+        {
+            return own;
+        }
+
+        if (place != "tenant")
+        {
+            return SendingCeiling("tenant", what);
+        }
+
+        return SendingLimits.Single(limit => limit.Name == what).Default;
     }
 
     private bool IsExempt(string place) => place != "domain" && this["host", place, "retention"] is not null;

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using MailCluster.Actors.Mailboxes;
+using MailCluster.Actors.Sending;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Accounts.Ldap;
 using MailCluster.Admin.Operations;
@@ -49,6 +50,11 @@ internal sealed class PartyRun(SignOnNode node, string d, PartyClient host, Part
                 < 44 => ChangePlanAsync(Pick(host, by), Pick(Plans)),
                 _ => AssignAsync(Pick(host, by), Pick("tenant", user), Pick(["none", .. Plans])),
             });
+            if (_random.Next(2) == 0)
+            {
+                await LimitSendingAsync(Pick(host, tenant), Pick("tenant", Pick(s_users)));
+            }
+
             await CheckAsync();
         }
     }
@@ -96,12 +102,20 @@ internal sealed class PartyRun(SignOnNode node, string d, PartyClient host, Part
                 string.Join(' ', _oracle.Suspenders(user)),
                 string.Join(' ', parties.Select(one => $"{one}").Order(StringComparer.Ordinal)), $"parties of {user}");
             Expect(parties.Count > 0, account.Suspended, "suspension");
+            await CheckSendingAsync(user, account);
         }
     }
 
     private static long Limit(JsonNode? value) => (long?)value ?? PartyOracle.Unlimited;
 
     private static string Json(bool value) => value ? "true" : "false";
+
+    private static string SendingText(long? limit) => limit switch
+    {
+        null => "inherit",
+        PartyOracle.Unlimited => "none",
+        _ => $"{limit}",
+    };
 
     private T Pick<T>(params T[] choices) => choices[_random.Next(choices.Length)];
 
@@ -143,6 +157,67 @@ internal sealed class PartyRun(SignOnNode node, string d, PartyClient host, Part
         }
     }
 
+    /// <summary>Compares the API, and the caches from which the queue takes the limits.</summary>
+    private async Task CheckSendingAsync(string user, AccountRecord account)
+    {
+        var shown = (await host.GetAsync($"sending/users/{user}@{d}"))["settings"]!.AsArray();
+        var policy = node.Service<SendingPolicy>();
+        var rules = await policy.GetAsync(account.Tenant);
+        var own = await policy.OfUserAsync(account.Id);
+        foreach (var (what, _, _) in PartyOracle.SendingLimits)
+        {
+            var expected = SendingText(_oracle.SendingLimit(user, what));
+            var setting = SendingSetting.All.Single(one => one.Name == what);
+            Expect(expected, $"{shown.Single(one => $"{one!["name"]}" == what)!["value"]}", $"{what} of {user}");
+            Expect(expected, rules.Of(setting, account.Tenant, own).Text, $"cached {what} of {user}");
+        }
+    }
+
+    private async Task LimitSendingAsync(PartyClient by, string place)
+    {
+        var (what, option, _) = Pick(PartyOracle.SendingLimits);
+        var value = Pick<long?>(null, 100, 300, 5000, PartyOracle.Unlimited);
+        var text = SendingText(value);
+        var route = Pick("PATCH", "command", "command", "form", "plan");
+        if (route == "plan")
+        {
+            var plan = Pick(Plans);
+            _log.Add($"host: {what} of plan {plan} = {text}");
+            await node.OkAsync($"plan set {plan} {option} {text}");
+            _oracle["plan", plan, what] = value;
+            return;
+        }
+
+        var (kind, key, name) = place == "tenant" ? ("tenant", "tenant", d) : ("user", "address", $"{place}@{d}");
+        _log.Add($"{by.Who} by {route}: {what} of {place} = {text}");
+        var isDone = await (route switch
+        {
+            "command" => by.RunAsync($"sending set --{kind} {name} {option} {text}"),
+            "form" => by.PostAsync($"{kind}/sending?{key}={name}&do=save", SendingFields(by.Who, place, what, value)),
+            _ => by.SendAsync(route, $"sending/{kind}s/{name}", $"{{'{what}':'{text}'}}"),
+        });
+        Expect(_oracle.SetSendingLimit(by.Who, place, what, value, route == "form"), isDone, "success");
+        if (isDone && route == "command")
+        {
+            foreach (var user in s_users)
+            {
+                var isDue = by == tenant && place == "tenant" && _oracle.IsAboveSendingDefault(user, what);
+                Expect(isDue, by.Output.Contains($"{user}@{d} (", StringComparison.Ordinal), $"warning about {user}");
+            }
+        }
+    }
+
+    /// <summary>The form shows the party's stored values, of which one is changed.</summary>
+    private string SendingFields(string who, string place, string what, long? value)
+    {
+        var fields =
+            from limit in PartyOracle.SendingLimits
+            let typed = limit.Name == what ? value : _oracle[who, place, limit.Name]
+            where typed is not null
+            select $"{limit.Name}={SendingText(typed)}";
+        return string.Join('&', fields);
+    }
+
     private async Task SwitchAsync(PartyClient by, string place)
     {
         var (what, route) = (Pick(s_switches).Name, Pick("PATCH", "command", "form"));
@@ -177,6 +252,15 @@ internal sealed class PartyRun(SignOnNode node, string d, PartyClient host, Part
             foreach (var (name, _) in s_switches)
             {
                 _oracle["plan", plan, name] = name == off ? 0 : name == on ? 1 : null;
+            }
+
+            // PUT and the form replace the whole plan.
+            if (route != "command")
+            {
+                foreach (var limit in PartyOracle.SendingLimits)
+                {
+                    _oracle["plan", plan, limit.Name] = null;
+                }
             }
         }
     }

@@ -70,6 +70,26 @@ public abstract class PartySuite(SignOnNode node, int seed)
     }
 
     [Fact]
+    public async Task The_hosts_sending_limit_for_a_user_beats_the_tenants_default_and_the_tenant_is_warned()
+    {
+        var d = await node.AddTenantAsync();
+        using var tenant = await PartyClient.OfTenantAsync(node, d);
+        var lowerDefault = $"sending set --tenant {d} --user-per-hour 100";
+        await RunAsync(
+            $"sending set --user ann@{d} --user-per-hour 5000", $"sending set --user bob@{d} --user-per-hour 50");
+
+        Assert.True(await tenant.RunAsync(lowerDefault), tenant.Output);
+
+        Has($"the host's higher limit stays in force for ann@{d} (5000). Lower it", tenant.Output);
+        var settings = (await tenant.GetAsync($"sending/users/ann@{d}"))["settings"]!.AsArray();
+        Assert.Equal("5000", $"{settings.Single(one => $"{one!["name"]}" == "userRecipientsPerHour")!["value"]}");
+
+        await RunAsync(tenant, $"sending set --user ann@{d} --user-per-hour 200", lowerDefault);
+
+        Assert.DoesNotContain("stays in force", tenant.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_tenants_import_does_not_resume_a_postmaster_whom_the_host_has_suspended()
     {
         var d = await node.AddTenantAsync();

@@ -14,37 +14,49 @@ namespace MailCluster.Admin.Outbound.SendingLimits;
 /// </summary>
 internal sealed class SendingOperations(
     CallerDirectory lookup, SendingStore store, SourcePoolStore pools, SendingPolicy policy, IOutboundStore outbound,
-    TimeProvider time)
+    SendingWarnings warnings, TimeProvider time)
 {
     /// <summary>Returns whether the caller's role may change a setting at this level.</summary>
-    public static bool MayChange(Caller caller, SendingLevel level, SendingSetting setting) =>
-        caller.May(Permission.ChangeHost) || (caller.May(Permission.ChangeTenant)
-            && level is SendingLevel.Tenant or SendingLevel.User && setting.Kind != SettingKind.Pool);
+    public static bool MayChange(Caller caller, SendingLevel level, SendingSetting setting)
+    {
+        if (caller.May(Permission.ChangeHost))
+        {
+            return true;
+        }
+
+        return caller.May(Permission.ChangeTenant) && IsOpenToTenants(level) && setting.Kind != SettingKind.Pool;
+    }
 
     /// <param name="name">The tenant, domain, user or destination. It is ignored for the host.</param>
     public async Task<Outcome<SendingView>> FindAsync(
         Caller caller, SendingLevel level, string name, CancellationToken cancellationToken)
     {
-        if (caller.Require(level switch
+        var permission = level switch
         {
             SendingLevel.User => Permission.ReadMailbox,
             SendingLevel.Tenant or SendingLevel.Domain => Permission.ReadTenant,
             _ => Permission.ReadHost,
-        }) is { } denied)
+        };
+        if (caller.Require(permission) is { } denied)
         {
             return denied;
         }
 
-        var subject = await FindSubjectAsync(caller, level, name, cancellationToken);
-        return subject.IsRefused ? subject.Refusal : await ViewAsync(caller, subject.Value, cancellationToken);
+        var found = await FindSubjectAsync(caller, level, name, cancellationToken);
+        if (found.IsRefused)
+        {
+            return found.Refusal;
+        }
+
+        return await ViewAsync(caller, found.Value, cancellationToken);
     }
 
     /// <inheritdoc cref="FindAsync"/>
     public async Task<Outcome<SendingView>> ChangeAsync(
         Caller caller, SendingLevel level, string name, SendingChange change, CancellationToken cancellationToken)
     {
-        if (caller.Require(level is SendingLevel.Tenant or SendingLevel.User
-            ? Permission.ChangeTenant : Permission.ChangeHost) is { } denied)
+        var permission = IsOpenToTenants(level) ? Permission.ChangeTenant : Permission.ChangeHost;
+        if (caller.Require(permission) is { } denied)
         {
             return denied;
         }
@@ -66,8 +78,17 @@ internal sealed class SendingOperations(
             }
         }
 
-        return await SaveAsync(caller, subject, layers[^1].Values!, values, cancellationToken) is { } failure
-            ? failure : await ViewAsync(caller, subject, cancellationToken);
+        if (await SaveAsync(caller, subject, layers[^1].Values!, values, cancellationToken) is { } failure)
+        {
+            return failure;
+        }
+
+        if (level == SendingLevel.Tenant)
+        {
+            await warnings.WarnOfExceptionsAsync(caller, subject.Tenant!.Value, values, cancellationToken);
+        }
+
+        return await ViewAsync(caller, subject, cancellationToken);
     }
 
     public async Task<Outcome<Page<DestinationView>>> ListDestinationsAsync(
@@ -78,9 +99,10 @@ internal sealed class SendingOperations(
             return refusal;
         }
 
+        var rules = await store.ReadRulesAsync(cancellationToken);
         ImmutableArray<DestinationView> rows =
         [
-            .. (await store.ReadRulesAsync(cancellationToken)).Destinations
+            .. rules.Destinations
                 .Where(row => string.CompareOrdinal(row.Key, page.After) > 0)
                 .OrderBy(static row => row.Key, StringComparer.Ordinal).Take(page.RowsToRead)
                 .Select(static row => new DestinationView(
@@ -89,6 +111,9 @@ internal sealed class SendingOperations(
         ];
         return page.Of(rows, static row => row, static row => row.Destination);
     }
+
+    /// <summary>Returns whether a tenant's administrator can change anything at this level.</summary>
+    private static bool IsOpenToTenants(SendingLevel level) => level is SendingLevel.Tenant or SendingLevel.User;
 
     /// <summary>The name under which this caller's value is stored.</summary>
     private static string StoredName(Caller caller, SendingSetting setting) =>
@@ -99,7 +124,8 @@ internal sealed class SendingOperations(
         Caller caller, SendingSetting setting, string text, SendingLayer[] layers, Dictionary<string, string?> values,
         CancellationToken cancellationToken)
     {
-        var (level, what) = (layers[^1].Level, $"The value of {setting.Name}");
+        var (level, stored) = layers[^1];
+        var what = $"The value of {setting.Name}";
         if (!setting.Levels.Contains(level))
         {
             return Refusal.Invalid(what, $"It can be set only for {setting.Owners()}.");
@@ -115,31 +141,51 @@ internal sealed class SendingOperations(
             return Refusal.Invalid(what, $"Use {setting.Forms()}. \"{SendingText.Inherit}\" removes the value.");
         }
 
-        if (value is not (null or SendingSetting.None) && setting.Kind switch
+        if (await FindMissingAsync(caller, setting, value, cancellationToken) is { } missing)
         {
-            SettingKind.Pool => !(await pools.ListAsync(cancellationToken)).Any(pool => pool.Name == value),
-            SettingKind.Domain => await lookup.FindDomainAsync(caller, value, cancellationToken) is null,
-            _ => false,
-        })
-        {
-            return Refusal.Invalid(
-                what, $"There is no {(setting.Kind == SettingKind.Pool ? "pool" : "domain")} {value}.");
+            return Refusal.Invalid(what, $"There is no {missing} {value}.");
         }
 
         var ceiling = setting.Resolve(layers).Ceiling;
-        if (!caller.IsHost && setting.Kind == SettingKind.Limit && value is not null
-            && SendingSetting.Exceeds(value, ceiling))
+        var isTenantsLimit = !caller.IsHost && setting.Kind == SettingKind.Limit;
+        if (isTenantsLimit && value is not null && SendingSetting.Exceeds(value, ceiling))
         {
             return new Refusal(
                 RefusalKind.Forbidden, $"{what} is above the host's limit",
                 $"The host allows {ceiling}. Only its administrator can raise that.");
         }
 
-        // The host's change takes effect, so it replaces what the tenant has set at the same level.
         values[StoredName(caller, setting)] = value;
-        if (caller.IsHost && (value is null || value != layers[^1].Values!.GetValueOrDefault(setting.Name)))
+
+        // The host's change takes effect, so it replaces what the tenant has set at the same level.
+        var repeatsStored = value is not null && value == stored!.GetValueOrDefault(setting.Name);
+        if (caller.IsHost && !repeatsStored)
         {
             values[setting.TenantsName] = null;
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns "pool" or "domain" if the value names one that does not exist.</summary>
+    private async Task<string?> FindMissingAsync(
+        Caller caller, SendingSetting setting, string? value, CancellationToken cancellationToken)
+    {
+        if (value is null or SendingSetting.None)
+        {
+            return null;
+        }
+
+        if (setting.Kind == SettingKind.Pool)
+        {
+            var all = await pools.ListAsync(cancellationToken);
+            return all.Any(pool => pool.Name == value) ? null : "pool";
+        }
+
+        if (setting.Kind == SettingKind.Domain)
+        {
+            var domain = await lookup.FindDomainAsync(caller, value, cancellationToken);
+            return domain is null ? "domain" : null;
         }
 
         return null;
@@ -162,8 +208,9 @@ internal sealed class SendingOperations(
             _ = audit.Set(name, old.GetValueOrDefault(name), value);
         }
 
+        var result = await store.SetAsync(subject.Owner, changed, cancellationToken);
         return Refusal.From(
-            await store.SetAsync(subject.Owner, changed, cancellationToken), subject.Owner.Level.Name(), subject.Name,
+            result, subject.Owner.Level.Name(), subject.Name,
             $"At most {SendingStore.DestinationsMax} destinations can have limits. Use *.domain to combine some.",
             ErrorCodes.LimitReached);
     }
@@ -175,10 +222,9 @@ internal sealed class SendingOperations(
         foreach (var setting in SendingSetting.All.Where(setting => setting.Levels.Contains(subject.Owner.Level)))
         {
             var value = setting.Resolve(layers);
-            settings.Add(new(
-                setting.Name, value.Text, value.From.Name(), value.IsTenants,
-                setting.Kind == SettingKind.Limit ? value.Ceiling : null,
-                layers[^1].Values!.GetValueOrDefault(StoredName(caller, setting))));
+            var ceiling = setting.Kind == SettingKind.Limit ? value.Ceiling : null;
+            var stored = layers[^1].Values!.GetValueOrDefault(StoredName(caller, setting));
+            settings.Add(new(setting.Name, value.Text, value.From.Name(), value.IsTenants, ceiling, stored));
         }
 
         var counter = subject.Owner.Level == SendingLevel.Tenant
@@ -217,20 +263,48 @@ internal sealed class SendingOperations(
     }
 
     private async Task<Outcome<Subject>> FindSubjectAsync(
-        Caller caller, SendingLevel level, string name, CancellationToken cancellationToken) => level switch
+        Caller caller, SendingLevel level, string name, CancellationToken cancellationToken)
+    {
+        switch (level)
         {
-            SendingLevel.Host => new Subject(SendingOwner.Host, "host"),
-            SendingLevel.Destination => SendingText.ParseDestination(name) is { } destination
-                ? new Subject(new(level, destination), destination)
-                : Refusal.Invalid("The destination", "Use a domain, or *.domain for each of its subdomains."),
-            SendingLevel.Tenant when await lookup.FindTenantAsync(caller, name, cancellationToken) is { } tenant =>
-                new Subject(new(level, tenant.Id.Value), tenant.Name, tenant.Id),
-            SendingLevel.Domain when await lookup.FindDomainAsync(caller, name, cancellationToken) is { } domain =>
-                new Subject(new(level, domain.Id.Value), domain.Name, domain.Tenant),
-            SendingLevel.User when await lookup.FindUserAsync(caller, name, cancellationToken) is { } user =>
-                new Subject(new(level, user.Id.Value), user.Address, user.Tenant, user),
-            _ => Refusal.NotFound(level.Name(), name),
-        };
+            case SendingLevel.Host:
+                return new Subject(SendingOwner.Host, "host");
+
+            case SendingLevel.Destination:
+                if (SendingText.ParseDestination(name) is { } destination)
+                {
+                    return new Subject(new(level, destination), destination);
+                }
+
+                return Refusal.Invalid("The destination", "Use a domain, or *.domain for each of its subdomains.");
+
+            case SendingLevel.Tenant:
+                if (await lookup.FindTenantAsync(caller, name, cancellationToken) is { } tenant)
+                {
+                    return new Subject(new(level, tenant.Id.Value), tenant.Name, tenant.Id);
+                }
+
+                break;
+
+            case SendingLevel.Domain:
+                if (await lookup.FindDomainAsync(caller, name, cancellationToken) is { } domain)
+                {
+                    return new Subject(new(level, domain.Id.Value), domain.Name, domain.Tenant);
+                }
+
+                break;
+
+            case SendingLevel.User:
+                if (await lookup.FindUserAsync(caller, name, cancellationToken) is { } user)
+                {
+                    return new Subject(new(level, user.Id.Value), user.Address, user.Tenant, user);
+                }
+
+                break;
+        }
+
+        return Refusal.NotFound(level.Name(), name);
+    }
 
     private sealed record Subject(SendingOwner Owner, string Name, TenantId? Tenant = null, AccountRecord? User = null);
 }
