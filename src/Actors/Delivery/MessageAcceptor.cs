@@ -97,8 +97,9 @@ public sealed partial class MessageAcceptor
         {
             // One other node owns all the mailboxes.
             var end = await _forwarded.AskAsync(owner, body, command, mailboxes, acknowledgementDelay, message.Span);
-            if (end.IsDelivered && !end.Mailboxes.IsEmpty)
+            if (!end.Mailboxes.IsEmpty)
             {
+                // The owner leaves out removed mailboxes, whether or not it has delivered the message.
                 mailboxes = end.Mailboxes;
             }
 

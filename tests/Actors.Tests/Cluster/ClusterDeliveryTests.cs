@@ -172,6 +172,33 @@ public sealed class ClusterDeliveryTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    public void A_removed_recipient_is_bounced_although_the_other_one_needs_the_spool(bool isForwarded)
+    {
+        var run = new MailClusterRun();
+        run.Own(Bob, run.One);
+        run.Scheduler.Run(async () =>
+        {
+            run.Database.Remove(Bob);
+            run.Database.Breaking.Add(Alice);
+            var envelope = Envelopes.To(Alice, Bob);
+            envelope = envelope with
+            {
+                Recipients = [.. envelope.Recipients.Select(to => to with { Notify = NotifyOn.Failure })],
+            };
+            var message = new AcceptedMessage(run.Database.NextId(), new byte[100], 100, 0, 103, envelope);
+            var acceptor = isForwarded ? run.Two.Acceptor : run.One.Acceptor;
+
+            var verdict = await acceptor.AcceptAsync(message, TimeSpan.FromSeconds(30), CancellationToken.None);
+
+            Assert.Equal(AcceptVerdict.Committed, verdict);
+            Assert.Single(run.Database.Spool.Rows.Values, row => row.Mailbox == Alice);
+            Assert.Single(run.Database.Spool.Rows.Values, row => row.Envelope.Recipient == "sender@elsewhere.test");
+        });
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
     public void Message_traits_survive_forwarding_and_spooling(bool isForwarding)
     {
         var run = new MailClusterRun(isForwarding: isForwarding);

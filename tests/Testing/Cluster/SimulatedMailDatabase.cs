@@ -173,9 +173,9 @@ public sealed class SimulatedMailDatabase(SeededScheduler scheduler) : IMailboxS
 
     public BodyId NextId() => new(_nextBody++);
 
+    /// <summary>This database keeps no content, so a bounce returns an empty message.</summary>
     public ValueTask<int> ReadAsync(
-        BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken) =>
-        throw new NotSupportedException();
+        BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken) => new(0);
 
     public ValueTask ReadStagedAsync(
         BodyId body, long offset, Memory<byte> destination, CancellationToken cancellationToken) =>
