@@ -28,6 +28,7 @@ internal static class ForwardingWays
         return WayBack(ways, first).Intersect(WayBack(ways, second)).FirstOrDefault(first);
     }
 
+    /// <summary>Lists a forwarder, the one for which it waits, and so on.</summary>
     private static IEnumerable<MailboxId> WayBack(Dictionary<CopyTarget, MailboxId> ways, MailboxId last)
     {
         for (var forwarder = last; forwarder != default; forwarder = ways.GetValueOrDefault(new(forwarder)))

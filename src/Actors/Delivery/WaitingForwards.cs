@@ -84,7 +84,6 @@ internal sealed class WaitingForwards(ISpoolStore store, SpoolOptions options, T
         }
     }
 
-    /// <summary>Lists a forwarder, the one for which it waits, and so on.</summary>
     private static string ReasonOf(SpoolRow awaited) =>
         FormattableString.Invariant($"{Reason} (queue entry {awaited.Id.Value})");
 

@@ -183,9 +183,15 @@ internal static class DirectoryFeatures
         table.Copied(Authority.Host, Text("message", HostLockStore.MessageLengthMax), Time("lifted").OrNull())
             with { NotRestoredBecause = "the host may have lifted it since", IsRestoredWithTenant = true };
 
-    private static long? QuotaIn(SavedRow row, string column) =>
-        !long.TryParse(row.GetValueOrDefault(column), CultureInfo.InvariantCulture, out var octets) ? null
-        : octets < 0 ? long.MaxValue : octets;
+    private static long? QuotaIn(SavedRow row, string column)
+    {
+        if (!long.TryParse(row.GetValueOrDefault(column), CultureInfo.InvariantCulture, out var octets))
+        {
+            return null;
+        }
+
+        return octets < 0 ? long.MaxValue : octets;
+    }
 
     /// <summary>
     /// A domain's time must not come without the host's exemptions, which need trust. A user's may be an exemption.

@@ -223,14 +223,16 @@ internal sealed class TraceOperations(
         var isInOtherMailbox = view.Mailbox is not null && !domains.HadMailbox(view.Mailbox, view.Time);
         if (isInOtherMailbox)
         {
-            var isVisible = view.Event is "delivered" or "waiting" && (isOwnUser || isOwnRecipient);
+            var isDelivery = view.Event is "delivered" or "waiting";
+            var isVisible = isDelivery && (isOwnUser || isOwnRecipient);
             return isVisible ? view with { Mailbox = null, Reason = null, User = visibleUser } : null;
         }
 
         var isForwardOfOther = view.Mailbox is null && !isOwnRecipient && TraceForwarding.IsForward(view.Reason);
         if (isForwardOfOther)
         {
-            var isVisible = isOwnUser && view.Event is "waiting" or "sent" or "returned";
+            var isOutcome = view.Event is "waiting" or "sent" or "returned";
+            var isVisible = isOwnUser && isOutcome;
             return isVisible ? view with { Reason = null, Source = null } : null;
         }
 

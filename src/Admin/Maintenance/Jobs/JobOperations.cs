@@ -27,7 +27,8 @@ internal sealed class JobOperations(NodeQuestions nodes)
             foreach (var job in JsonSerializer.Deserialize(answer.Text, JobJson.Default.JobsView)!.Items)
             {
                 var isOfCluster = job.Scope == ClusterScope;
-                var isElsewhere = isOfCluster && job.State is "scheduled" or "paused" or "standby";
+                var isIdle = job.State is "scheduled" or "paused" or "standby";
+                var isElsewhere = isOfCluster && isIdle;
                 var rowNode = isOfCluster ? "" : answer.Node;
                 reports.Add((rowNode, job with { Node = isElsewhere ? null : answer.Node }));
             }

@@ -129,7 +129,7 @@ internal sealed class DkimOperations(
         if (recordName.Length > RecordNameLengthMax || !selector.Split('.').All(IsSelectorLabel))
         {
             return Refusal.Invalid(
-                "The selector", "Use labels of up to 63 letters, digits and hyphens, such as \"mail\".");
+                "The selector", $"Use labels of up to {LabelLengthMax} letters, digits and hyphens, such as \"mail\".");
         }
 
         return null;

@@ -18,9 +18,18 @@ internal sealed class SharedMailboxOperations(
     ReferenceOperations references)
 {
     /// <summary>Refuses to give a shared mailbox a password of any kind. Returns null for a user.</summary>
-    public static Refusal? RefuseCredential(AccountRecord account) => !account.IsShared ? null : Refusal.Conflict(
-        "A shared mailbox has no password",
-        $"The members of {account.Address} open it with their own passwords. Add a member, or revert it to a user.");
+    public static Refusal? RefuseCredential(AccountRecord account)
+    {
+        if (!account.IsShared)
+        {
+            return null;
+        }
+
+        return Refusal.Conflict(
+            "A shared mailbox has no password",
+            $"The members of {account.Address} open it with their own passwords. "
+            + "Add a member, or revert it to a user.");
+    }
 
     public Task<Outcome<SharedMailboxView>> FindAsync(
         Caller caller, string address, CancellationToken cancellationToken) =>

@@ -165,7 +165,7 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
     {
         var host = stored.Host.SettingOf(one.Bit);
         var tenant = stored.Tenant.SettingOf(one.Bit);
-        var stricter = host == false ? host : tenant ?? host;
+        var stricter = host == false ? false : (tenant ?? host);
         var isOnByDefault = !stored.Host.IsOffByDefault(one.Bit) && !stored.Tenant.IsOffByDefault(one.Bit);
         var offBy = (Party.Host | Party.Tenant).Each().Where(party => stored.IsOffBy(party, one.Bit));
         return new SwitchView(

@@ -53,7 +53,7 @@ internal sealed class MovingLoginStore(ISqlEngine engine)
         ORDER BY a.folded LIMIT $2
         """;
 
-    /// <summary>Lists the active users who are moving here with an imported password.</summary>
+    /// <summary>Lists the users who are moving here with an imported password, unless they are suspended.</summary>
     public async Task<IReadOnlyList<string>> ListMovingAsync(DomainId domain, int limit, CancellationToken cancel) =>
         await engine.ReadAsync(
             session => session.ListAsync(s_listMoving, static row => row.Text(0), domain.Value, limit), cancel)

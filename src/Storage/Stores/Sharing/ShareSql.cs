@@ -79,13 +79,9 @@ internal static class ShareSql
             JOIN tenant t ON t.id = abs(a.tenant) WHERE a.id = o.id), o.switches_off | o.host_switches_off)
         """;
 
-    // Values of MoveState. A test compares the states that close a mailbox with MailboxRules.
-    private const string Moving = "1";
-    private const string Held = "2";
-    private const string Away = "4";
-
+    /// <summary>The states are Moving, Held and Away. A test compares them with MailboxRules.</summary>
     private const string OwnerIsClosed =
-        $"EXISTS (SELECT 1 FROM user_move v WHERE v.mailbox = o.id AND v.state IN ({Moving}, {Held}, {Away}))";
+        "EXISTS (SELECT 1 FROM user_move v WHERE v.mailbox = o.id AND v.state IN (1, 2, 4))";
 
     private const string OwnerShares = $"({SwitchSql.OfOwner} & {SwitchBits.Sharing}) = 0";
 

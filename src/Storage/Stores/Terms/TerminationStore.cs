@@ -30,10 +30,15 @@ internal sealed class TerminationStore(ISqlEngine engine, RemovedKeeping keeping
     private const string Suspend = "UPDATE tenant SET is_suspended = CAST($2 AS integer) WHERE id = $1";
 
     // While the move of a domain is unfinished, its accounts belong to two tenants. The erasure of both waits.
-    private const string IsDue = "since <= $1 AND NOT EXISTS (SELECT 1 FROM domain d JOIN account a ON a.domain = d.id "
-        + "WHERE d.tenant = termination.tenant AND a.tenant <> d.tenant) "
-        + "AND (EXISTS (SELECT 1 FROM domain d WHERE d.tenant = termination.tenant) "
-        + "OR NOT EXISTS (SELECT 1 FROM account a WHERE a.tenant = termination.tenant))";
+    private const string IsDue = $"since <= $1 AND NOT {HasOthersAccounts} AND ({HasDomains} OR NOT {HasAccounts})";
+
+    private const string HasOthersAccounts = """
+        EXISTS (SELECT 1 FROM domain d JOIN account a ON a.domain = d.id
+            WHERE d.tenant = termination.tenant AND a.tenant <> d.tenant)
+        """;
+
+    private const string HasDomains = "EXISTS (SELECT 1 FROM domain d WHERE d.tenant = termination.tenant)";
+    private const string HasAccounts = "EXISTS (SELECT 1 FROM account a WHERE a.tenant = termination.tenant)";
 
     private const string FindDue = $"SELECT tenant FROM termination WHERE {IsDue} ORDER BY since LIMIT 1";
 
