@@ -83,7 +83,7 @@ public sealed partial class CommandTests
     }
 
     private static IEnumerable<string> Transcripts(string folder) =>
-        Repository.Files.Where(file => file.StartsWith($"tests/Transcripts/{folder}/", StringComparison.Ordinal));
+        Repository.FilesUnder($"tests/Transcripts/{folder}/");
 
     private static string Verb(string file) => Path.GetFileNameWithoutExtension(file).ToUpperInvariant();
 

@@ -21,8 +21,11 @@ internal static class Repository
     public static IEnumerable<string> Components =>
         Files.Where(file => file.EndsWith(".razor", StringComparison.Ordinal));
 
-    public static IEnumerable<string> CodeUnder(string folder) =>
-        Code.Where(file => file.StartsWith(folder, StringComparison.Ordinal));
+    /// <summary>Fails if it finds nothing, because a rule would otherwise pass once its folder has moved.</summary>
+    public static IEnumerable<string> CodeUnder(string folder) => Under(folder, Code);
+
+    /// <inheritdoc cref="CodeUnder"/>
+    public static IEnumerable<string> FilesUnder(string folder) => Under(folder, Files);
 
     public static string FullPath(string file) => Path.Combine(Root, file);
 
@@ -31,6 +34,17 @@ internal static class Repository
     public static string Read(string file) => File.ReadAllText(FullPath(file));
 
     public static string[] Lines(string file) => File.ReadAllLines(FullPath(file));
+
+    private static string[] Under(string folder, IEnumerable<string> files)
+    {
+        string[] found = [.. files.Where(file => file.StartsWith(folder, StringComparison.Ordinal))];
+        if (found.Length == 0)
+        {
+            throw new DirectoryNotFoundException($"A rule scans {folder}, which has no such files. Has it moved?");
+        }
+
+        return found;
+    }
 
     private static string FindRoot()
     {

@@ -55,7 +55,7 @@ internal static partial class Requirements
     /// <summary>Maps each id to where it is tested: "Class.Test" or the path of a transcript.</summary>
     public static ILookup<string, string> Tests() =>
         Repository.CodeUnder("tests/").SelectMany(InCode)
-            .Concat(Repository.Files.Where(file => file.StartsWith("tests/Transcripts/", StringComparison.Ordinal))
+            .Concat(Repository.FilesUnder("tests/Transcripts/")
                 .SelectMany(file =>
                 Id().Matches(Repository.Read(file)).Select(match => (match.Value, Where: file["tests/".Length..]))))
             .Distinct()

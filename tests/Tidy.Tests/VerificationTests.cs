@@ -8,14 +8,17 @@ public sealed partial class VerificationTests
 {
     private static readonly string[] Verification =
     [
-        .. Repository.CodeUnder("src/Import/Verification/"), .. Repository.CodeUnder("src/Admin/Migration/Inventories/"),
+        .. Repository.CodeUnder("src/Import/Verification/"),
+        .. Repository.CodeUnder("src/Admin/Migration/Inventories/"),
         "src/Storage/Stores/Migration/InventoryStore.cs",
     ];
 
     private static readonly string[] Importer =
     [
-        .. Repository.CodeUnder("src/Import/").Except(Verification), .. Repository.CodeUnder("src/Admin/Migration/ImportPasses/"),
-        .. Repository.CodeUnder("src/Admin/Migration/MailUploads/"), "src/Storage/Stores/Migration/ImportMarkStore.cs",
+        .. Repository.CodeUnder("src/Import/").Except(Verification),
+        .. Repository.CodeUnder("src/Admin/Migration/ImportPasses/"),
+        .. Repository.CodeUnder("src/Admin/Migration/MailUploads/"),
+        "src/Storage/Stores/Migration/ImportMarkStore.cs",
     ];
 
     /// <summary>Connections, decompression and the rules for names. None of them decides which mail exists.</summary>
