@@ -1,8 +1,13 @@
+using System.Collections.Immutable;
+using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
+using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Smtp;
+using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 using static MailCluster.Actors.Tests.Mailboxes.MailboxRun;
 
@@ -74,6 +79,38 @@ public sealed class MailboxActorTests
                 new MailboxChange.Put(
                     FolderId.Inbox, [new PutMessage(body, 100, 100, default, 1000, default, ["$Work"])]),
                 [new StoreOperation.InsertBody(body, new byte[100], 100, 0)], TimeSpan.FromSeconds(5));
+        }
+    }
+
+    [Fact]
+    public void A_keyword_whose_first_delivery_failed_is_stored_with_the_next_delivery()
+    {
+        using var run = new MailboxRun();
+        run.Scheduler.Run(async () =>
+        {
+            run.Store.Failure = CommitOutcome.LaneFull;
+            run.Store.CommitsToFail = 1;
+            Assert.Equal(CommitOutcome.LaneFull, await DeliverAsync());
+            await run.WaitAsync(TimeSpan.FromSeconds(10));
+            Assert.Equal(CommitOutcome.Committed, await DeliverAsync());
+            Assert.Equal(["$Work"], run.Store.Keywords);
+        });
+
+        async Task<CommitOutcome> DeliverAsync()
+        {
+            var body = run.Store.NextId();
+            var command = new MailboxCommand.Deliver(body, 100, 100, default)
+            {
+                Filings = new Dictionary<MailboxId, ImmutableArray<FiledCopy>>
+                {
+                    [Alice] = [new(FolderId.Inbox, default, ["$Work"])],
+                },
+            };
+            var direct = new DirectDelivery(
+                run.Region, copies: null, new(), run.Scheduler.Time, new(new QuietMeters()), NullLogger.Instance);
+            var end = await direct.DeliverAsync(
+                new(body, new byte[100], 100, 0), command, [Alice], TimeSpan.FromSeconds(5), parent: default);
+            return end.Outcome;
         }
     }
 
