@@ -20,7 +20,7 @@ job_has_ended() { [ -s "TestResults/$1.code" ]; }
 # wait_for_job NAME: waits for the job, and fails unless it has ended with 0.
 wait_for_job() {
   local code=unknown
-  wait "${job_ids[$1]}" 2>/dev/null
+  job_has_ended "$1" || wait "${job_ids[$1]}" 2>/dev/null
   if job_has_ended "$1"; then read -r code <"TestResults/$1.code"; fi
   [ "$code" != 0 ] || return 0
   echo "== the job '$1' has failed; its exit code is $code"
