@@ -2,7 +2,7 @@ using MailCluster.Admin.Accounts.Renames;
 using MailCluster.Admin.Operations;
 using MailCluster.Web.Hosting;
 
-namespace MailCluster.Web.Pages.Management;
+namespace MailCluster.Web.Pages.Accounts;
 
 /// <summary>The base of the pages that rename or move. A form with the field "preview" only makes a dry run.</summary>
 public abstract class RenamePage : ConsolePage
