@@ -130,11 +130,12 @@ internal sealed class PartyOracle
         return Math.Min(ofTenant, SendingCeiling(user, what));
     }
 
-    /// <summary>Returns whether the tenant must be told that its default does not limit the user.</summary>
+    /// <summary>Returns whether the host's value for the user is in force, and above the tenant's default.</summary>
     public bool IsAboveSendingDefault(string user, string what)
     {
-        var isTenantsChoice = this["tenant", user, what] == SendingLimit(user, what);
-        return !isTenantsChoice && SendingLimit(user, what) > this["tenant", "tenant", what];
+        var ofHost = this["host", user, what];
+        var isLowered = this["tenant", user, what] <= ofHost;
+        return !isLowered && ofHost > this["tenant", "tenant", what];
     }
 
     /// <summary>Returns false if the request must be refused.</summary>

@@ -8,7 +8,7 @@ namespace MailCluster.Admin.Outbound.SendingLimits;
 /// <summary>Tells a tenant where its default for a sending limit does not apply.</summary>
 internal sealed class SendingWarnings(UserLimitSearch search)
 {
-    /// <param name="values">The values that the tenant has just set for itself, by their stored names.</param>
+    /// <param name="values">The values just stored for the tenant, by name. Only the tenant's own ones count.</param>
     public async Task WarnOfExceptionsAsync(
         Caller caller, TenantId tenant, IReadOnlyDictionary<string, string?> values, CancellationToken cancel)
     {
@@ -34,7 +34,8 @@ internal sealed class SendingWarnings(UserLimitSearch search)
             from user in users
             let inForce = setting.Resolve(user.Layer)
             where !inForce.IsTenants && SendingSetting.Exceeds(inForce.Text, byDefault)
-            select $"{user.Address} ({inForce.Text})";
+            let limit = inForce.Text == SendingSetting.None ? "no limit" : inForce.Text
+            select $"{user.Address} ({limit})";
         return [.. names.Order(StringComparer.Ordinal).Take(NameList.RowsToRead)];
     }
 }
