@@ -175,12 +175,14 @@ finish() {
 
 # lower_priority NICENESS: lowers the priority of the current subshell and gives it more time. All builds share one
 # compiler server, because a second one would spend a minute on compiling the compiler again.
+# shellcheck disable=SC2317 # it is called through start_job
 lower_priority() {
   renice -n "$1" -p "$BASHPID" >/dev/null
   export TIME_LIMIT=4800 MAILCLUSTER_TEST_LIMIT=${MAILCLUSTER_TEST_LIMIT:-1200}
 }
 
 # prepare GROUP COMMAND: builds the programs that GROUP tests, if this run includes it.
+# shellcheck disable=SC2317 # it is called through start_job
 prepare() {
   lower_priority 5
   { ! contains "$1" "${suites[@]}" || "$2"; } >"TestResults/$1.build.log" 2>&1
@@ -227,6 +229,7 @@ run() {
   done
 }
 
+# shellcheck disable=SC2317 # it is called through start_job
 run_untimed() {
   lower_priority 5
   run "${background[@]}"
