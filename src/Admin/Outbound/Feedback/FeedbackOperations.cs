@@ -70,6 +70,8 @@ internal sealed class FeedbackOperations(
             return null;
         });
 
+    private static string? NullIfEmpty(string text) => text is "" ? null : text;
+
     private static DateOnly DayOf(DmarcSum sum) =>
         DateOnly.FromDateTime(DateTime.UnixEpoch).AddDays(int.Parse(sum.Key, CultureInfo.InvariantCulture));
 
@@ -84,7 +86,7 @@ internal sealed class FeedbackOperations(
         var tls = sums.Tls.Select(static row => new TlsResultView(row.Outcome, row.Name, row.Source, row.Total));
         var newest = sums.Newest.Select(static one => new ArrivedReportView(
             one.Kind.ToString().ToLowerInvariant(), one.Received, one.Begins, one.Reporter,
-            one.Signer is "" ? null : one.Signer, one.Problem is "" ? null : one.Problem));
+            NullIfEmpty(one.Signer), NullIfEmpty(one.Problem)));
         return new(
             address, isSafe, advice, sums.Days.Sum(static day => day.Messages), sums.Days.Sum(static day => day.Passed),
             [.. days], [.. sources], [.. tls], [.. newest]);

@@ -8,7 +8,6 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Scim;
 using MailCluster.Shared.Sharing;
-using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Access;
 using MailCluster.Storage.Stores.Accounts.References;
 using MailCluster.Storage.Stores.Sharing;
@@ -18,14 +17,8 @@ namespace MailCluster.Admin.Sharing.Groups;
 
 /// <summary>Manages the groups of a tenant. A group is a flat list of the tenant's users.</summary>
 internal sealed class GroupOperations(
-    CallerDirectory lookup, IDirectoryStore directory, GroupStore store, ReferenceStore references, SetUpStore setUp)
+    CallerDirectory lookup, GroupEdits edits, GroupStore store, ReferenceStore references, SetUpStore setUp)
 {
-    /// <summary>The most addresses in one request, because each is looked up.</summary>
-    public const int MembersPerRequestMax = 1000;
-
-    private static readonly Refusal s_fromDirectory = Refusal.Conflict(
-        "The group comes from the directory", "Change it there. Here, you can only set who may write to it.");
-
     /// <summary>Returns null unless the alias is the address of a group, which only the group may change.</summary>
     public static Refusal? RefuseAliasChange(AliasRecord alias)
     {
@@ -60,13 +53,13 @@ internal sealed class GroupOperations(
         Caller caller, string tenant, NewGroup group, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeTenant, tenant, cancellationToken).RunAsync<GroupView>(async found =>
         {
-            var edit = await EditOfAsync(found, new(group.Name, group.Address, group.Writers), cancellationToken);
+            var edit = await edits.OfAsync(found, new(group.Name, group.Address, group.Writers), cancellationToken);
             if (edit.IsRefused)
             {
                 return edit.Refusal;
             }
 
-            var members = await FindUsersAsync(found, group.Members, cancellationToken);
+            var members = await edits.FindUsersAsync(found, group.Members, cancellationToken);
             if (members.IsRefused)
             {
                 return members.Refusal;
@@ -90,7 +83,7 @@ internal sealed class GroupOperations(
         Caller caller, string tenant, string name, GroupChange change, CancellationToken cancellationToken) =>
         ChangeAsync(caller, tenant, name, async (found, group) =>
         {
-            var edit = await EditOfAsync(found, group, change, cancellationToken);
+            var edit = await edits.OfAsync(found, group, change, cancellationToken);
             if (edit.IsRefused)
             {
                 return edit.Refusal;
@@ -111,7 +104,7 @@ internal sealed class GroupOperations(
         Caller caller, string tenant, string name, GroupMembersChange change, CancellationToken cancellationToken) =>
         ChangeAsync(caller, tenant, name, async (found, group) =>
         {
-            var wanted = await EditOfAsync(found, group, change, cancellationToken);
+            var wanted = await edits.OfAsync(found, group, change, cancellationToken);
             if (wanted.IsRefused)
             {
                 return wanted.Refusal;
@@ -129,7 +122,7 @@ internal sealed class GroupOperations(
         {
             if (group.IsFromDirectory)
             {
-                return s_fromDirectory;
+                return GroupEdits.FromDirectory;
             }
 
             using var audit = caller.Audit("group.remove", found.Id, group.Name)
@@ -140,27 +133,27 @@ internal sealed class GroupOperations(
     public Task<Outcome<RenameView>> PreviewAsync(
         Caller caller, string tenant, string name, GroupChange change, CancellationToken cancellationToken) =>
         PreviewAsync(
-            caller, tenant, name, (found, group) => EditOfAsync(found, group, change, cancellationToken),
+            caller, tenant, name, (found, group) => edits.OfAsync(found, group, change, cancellationToken),
             cancellationToken);
 
     public Task<Outcome<RenameView>> PreviewMembersAsync(
         Caller caller, string tenant, string name, GroupMembersChange change, CancellationToken cancellationToken) =>
         PreviewAsync(
-            caller, tenant, name, (found, group) => EditOfAsync(found, group, change, cancellationToken),
+            caller, tenant, name, (found, group) => edits.OfAsync(found, group, change, cancellationToken),
             cancellationToken);
 
     public Task<Outcome<RemovalView>> PreviewRemovalAsync(
         Caller caller, string tenant, string name, bool skipsQueue, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ReadAccess, tenant, cancellationToken).RunAsync<RemovalView>(async found =>
         {
-            if (await FindAsync(found, name, cancellationToken) is not { } group)
+            if (await edits.FindGroupAsync(found, name, cancellationToken) is not { } group)
             {
                 return Refusal.NotFound("group", name);
             }
 
             if (group.IsFromDirectory)
             {
-                return s_fromDirectory;
+                return GroupEdits.FromDirectory;
             }
 
             var preview = await DescribeAsync(caller, group, null, skipsQueue, cancellationToken);
@@ -218,7 +211,7 @@ internal sealed class GroupOperations(
         var changesMembersOrName = membersEntry is not null || renameEntry is not null;
         if (group.IsFromDirectory && changesMembersOrName)
         {
-            return s_fromDirectory;
+            return GroupEdits.FromDirectory;
         }
 
         return await ApplyAsync(caller, group, edit, membersEntry ?? renameEntry, cancellationToken);
@@ -253,7 +246,7 @@ internal sealed class GroupOperations(
         CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeTenant, tenant, cancellationToken).RunAsync(async found =>
         {
-            if (await FindAsync(found, name, cancellationToken) is not { } group)
+            if (await edits.FindGroupAsync(found, name, cancellationToken) is not { } group)
             {
                 return Refusal.NotFound("group", name);
             }
@@ -266,7 +259,7 @@ internal sealed class GroupOperations(
         CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeTenant, tenant, cancellationToken).RunAsync<RenameView>(async found =>
         {
-            if (await FindAsync(found, name, cancellationToken) is not { } group)
+            if (await edits.FindGroupAsync(found, name, cancellationToken) is not { } group)
             {
                 return Refusal.NotFound("group", name);
             }
@@ -346,174 +339,15 @@ internal sealed class GroupOperations(
         return await setUp.ListOutboundAsync(group.Tenant, Grantee.OfGroup(group.Id), cancellationToken);
     }
 
-    /// <summary>Also accepts the identifier "$name".</summary>
-    private async Task<GroupRecord?> FindAsync(TenantState tenant, string name, CancellationToken cancellationToken)
-    {
-        var plain = name.TrimStart(Grantee.GroupMark);
-        if (!GroupText.IsName(plain))
-        {
-            return null;
-        }
-
-        return await store.FindAsync(tenant.Id, plain, cancellationToken);
-    }
-
     private async Task<Outcome<GroupView>> ShowAsync(
         TenantState tenant, string name, CancellationToken cancellationToken)
     {
-        if (await FindAsync(tenant, name, cancellationToken) is not { } group)
+        if (await edits.FindGroupAsync(tenant, name, cancellationToken) is not { } group)
         {
             return Refusal.NotFound("group", name);
         }
 
         var members = await store.ListMembersAsync(group.Id, cancellationToken);
         return View(group) with { Members = [.. members.Select(static one => one.Address)] };
-    }
-
-    private async Task<Outcome<GroupEdit>> EditOfAsync(
-        TenantState tenant, GroupRecord group, GroupMembersChange change, CancellationToken cancellationToken)
-    {
-        if (group.IsFromDirectory)
-        {
-            return s_fromDirectory;
-        }
-
-        var added = await FindUsersAsync(tenant, change.Add, cancellationToken);
-        if (added.IsRefused)
-        {
-            return added.Refusal;
-        }
-
-        var removed = await FindUsersAsync(tenant, change.Remove, cancellationToken);
-        if (removed.IsRefused)
-        {
-            return removed.Refusal;
-        }
-
-        var members = (await store.ListMembersAsync(group.Id, cancellationToken))
-            .Select(static member => member.Id).ToHashSet();
-        if (Array.Find(removed.Value, user => !members.Contains(user.Id)) is { } nonMember)
-        {
-            return new Refusal(
-                RefusalKind.NotFound, "No such member", $"{nonMember.Address} is not a member of {group.Name}.");
-        }
-
-        return new GroupEdit
-        {
-            Added = Array.FindAll(added.Value, user => !members.Contains(user.Id)),
-            Removed = removed.Value,
-        };
-    }
-
-    private async Task<Outcome<GroupEdit>> EditOfAsync(
-        TenantState tenant, GroupRecord group, GroupChange change, CancellationToken cancellationToken)
-    {
-        var changesNameOrAddress = change.Name is not null || change.Address is not null;
-        if (group.IsFromDirectory && changesNameOrAddress)
-        {
-            return s_fromDirectory;
-        }
-
-        return await EditOfAsync(tenant, change, cancellationToken);
-    }
-
-    private async Task<Outcome<GroupEdit>> EditOfAsync(
-        TenantState tenant, GroupChange change, CancellationToken cancellationToken)
-    {
-        if (change.Name is { } name && !GroupText.IsName(name))
-        {
-            return Refusal.Invalid("The name", GroupText.NameRule);
-        }
-
-        var writers = change.Writers is null ? null : GroupText.ParseWriters(change.Writers);
-        if (change.Writers is not null && writers is null)
-        {
-            return Refusal.Invalid("The choice of writers", $"Use {GroupText.WritersForms}.");
-        }
-
-        var edit = new GroupEdit { Name = change.Name, Writers = writers };
-        if (change.Address is null or "" or GroupText.NoAddress)
-        {
-            return edit with { RemovesAddresses = change.Address is not null };
-        }
-
-        if (!MailAddressText.TrySplitNew(change.Address, false, out var localPart, out var domain, out var fault))
-        {
-            return Refusal.Invalid("The address", fault);
-        }
-
-        if (Folded.LocalPart(localPart) == AddressName.Postmaster)
-        {
-            return Refusal.Invalid("The address", "The postmaster cannot be a group. Forward its mail to the group.");
-        }
-
-        var owned = await directory.FindDomainAsync(domain, cancellationToken);
-        if (owned is null || owned.Tenant != tenant.Id)
-        {
-            return new Refusal(
-                RefusalKind.NotFound, "No such domain", $"The tenant {tenant.Name} has no domain {domain}.");
-        }
-
-        return edit with { Address = new(owned, localPart) };
-    }
-
-    private async Task<Outcome<GroupMember[]>> FindUsersAsync(
-        TenantState tenant, IReadOnlyList<string>? addresses, CancellationToken cancellationToken)
-    {
-        if (addresses?.Count > MembersPerRequestMax)
-        {
-            return Refusal.Invalid("The list of members", $"Name at most {MembersPerRequestMax} users at once.");
-        }
-
-        var users = new List<AccountRecord>();
-        foreach (var address in addresses ?? [])
-        {
-            var found = await FindUserAsync(tenant, address ?? "", cancellationToken);
-            if (found.IsRefused)
-            {
-                return found.Refusal;
-            }
-
-            users.Add(found.Value);
-        }
-
-        return users.DistinctBy(static user => user.Id).Select(GroupMember.Of).ToArray();
-    }
-
-    /// <summary>The refusal is the same whether or not another tenant has the address (invariant I9).</summary>
-    private async Task<Outcome<AccountRecord>> FindUserAsync(
-        TenantState tenant, string address, CancellationToken cancellationToken)
-    {
-        var isOwn = false;
-        if (MailAddressText.TrySplit(address, out var localPart, out var domain, out _))
-        {
-            var hosted = await directory.FindDomainAsync(domain, cancellationToken);
-            isOwn = hosted?.Tenant == tenant.Id;
-        }
-
-        bool isGroup;
-        if (isOwn)
-        {
-            if (await directory.FindAccountAsync(localPart, domain, cancellationToken) is { } user)
-            {
-                return user;
-            }
-
-            isGroup = await directory.FindAliasAsync(localPart, domain, cancellationToken) is { Group: not null };
-        }
-        else
-        {
-            isGroup = await FindAsync(tenant, address, cancellationToken) is not null;
-        }
-
-        if (isGroup)
-        {
-            return Refusal.Invalid(
-                "The member", $"{address} is a group, and a group cannot contain groups. Add its users.");
-        }
-
-        return new Refusal(
-            RefusalKind.NotFound, "No such user",
-            $"The tenant {tenant.Name} has no user {address}. Only its own users can be members.");
     }
 }
