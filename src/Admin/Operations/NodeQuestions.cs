@@ -39,7 +39,8 @@ internal sealed partial class NodeQuestions : IDisposable
 
     public NodeQuestions(string node, IServiceProvider services)
     {
-        (_node, _services) = (node, services);
+        _node = node;
+        _services = services;
         _log = services.GetRequiredService<ILogger<NodeQuestions>>();
         _cluster = services.GetService<ClusterNode>();
         _cluster?.Mail.Questions.Asked += OnAsked;
@@ -53,11 +54,7 @@ internal sealed partial class NodeQuestions : IDisposable
         var answerer = _services.GetRequiredKeyedService<INodeAnswerer>(kind);
         List<(string Node, string Text)> answers =
             [(_node, await Task.Run(() => answerer.Answer(argument), cancellationToken))];
-        string[] others = _cluster is null ? [] :
-        [
-            .. (await _cluster.ReadTableAsync(cancellationToken)).Nodes
-                .Where(node => node.State != NodeState.Down && node.Name != _node).Select(static node => node.Name),
-        ];
+        var others = await ListOtherNodesAsync(cancellationToken);
         if (others.Length > 0)
         {
             answers.AddRange(
@@ -67,6 +64,18 @@ internal sealed partial class NodeQuestions : IDisposable
         return new(
             [.. answers.OrderBy(static answer => answer.Node, StringComparer.Ordinal)],
             [.. others.Except(answers.Select(static answer => answer.Node)).Order(StringComparer.Ordinal)]);
+    }
+
+    private async Task<string[]> ListOtherNodesAsync(CancellationToken cancellationToken)
+    {
+        if (_cluster is null)
+        {
+            return [];
+        }
+
+        var table = await _cluster.ReadTableAsync(cancellationToken);
+        var others = table.Nodes.Where(node => node.State != NodeState.Down && node.Name != _node);
+        return [.. others.Select(static node => node.Name)];
     }
 
     public void Dispose() => _cluster?.Mail.Questions.Asked -= OnAsked;

@@ -17,8 +17,7 @@ internal sealed class LoginLinks(
 
     public Task<Outcome<LoginLinkView>> AddAsync(Caller caller, LoginName who, CancellationToken cancel) =>
         rules.Person(caller, who, Permission.ChangeHost, Permission.ChangeHost, cancel)
-        .Validate(() => caller.Require(Permission.ChangeHost) ?? rules.RequireService()
-            ?? (who.IsAdministrator ? caller.RequireLasting("log in as an administrator") : null))
+        .Validate(() => RequireHost(caller, who))
         .RunAsync<LoginLinkView>(async person =>
         {
             if ((await LoginOfAsync(person, cancel)).Refusal is { } refusal)
@@ -27,7 +26,8 @@ internal sealed class LoginLinks(
                     caller, person.Administrator?.TenantName, person.User?.DomainName, cancel) ?? refusal;
             }
 
-            var ((link, hash), expires) = (invitations.NewLink("login/link"), time.GetUtcNow() + s_lifetime);
+            var (link, hash) = invitations.NewLink("login/link");
+            var expires = time.GetUtcNow() + s_lifetime;
             using var audit = caller.Audit("login-link.add", person);
             await links.AddAsync(new(hash, AccountLinkKind.Login, person, null), expires, cancel);
             return new LoginLinkView(link, expires);
@@ -36,21 +36,51 @@ internal sealed class LoginLinks(
     /// <param name="source">The client's IP address, for the audit log.</param>
     public async Task<Outcome<Login>> UseAsync(string code, string source, CancellationToken cancel)
     {
-        if (await links.FindAsync(Invitations.HashOf(code), AccountLinkKind.Login, cancel) is not { } link
-            || (await LoginOfAsync(link.Person, cancel)).Value is not { } login)
+        var link = await links.FindAsync(Invitations.HashOf(code), AccountLinkKind.Login, cancel);
+        if (link is null)
+        {
+            return LinkRules.Expired;
+        }
+
+        var found = await LoginOfAsync(link.Person, cancel);
+        if (found.Value is not { } login)
         {
             return LinkRules.Expired;
         }
 
         using var audit = (login.Caller with { Source = source }).Audit("login-link.use", link.Person);
-        return await links.TakeAsync(link, cancel) ? login : LinkRules.Expired;
+        var isTaken = await links.TakeAsync(link, cancel);
+        return isTaken ? login : LinkRules.Expired;
     }
 
-    private async Task<Outcome<Login>> LoginOfAsync(Invitee person, CancellationToken cancel) =>
-        person is { Tenant: null } or { User.IsMaster: true }
-            ? Refusal.Forbidden("The staff of the host and users with a master login get no login links.")
-        : person.User is not { IsContained: true } && await authenticator.FindAsync(person.LoginId, cancel) is { } login
-            && login.Admits(null) ? login
-        : Refusal.Conflict(
+    private Refusal? RequireHost(Caller caller, LoginName who)
+    {
+        var refusal = caller.Require(Permission.ChangeHost) ?? rules.RequireService();
+        if (refusal is null && who.IsAdministrator)
+        {
+            return caller.RequireLasting("log in as an administrator");
+        }
+
+        return refusal;
+    }
+
+    private async Task<Outcome<Login>> LoginOfAsync(Invitee person, CancellationToken cancel)
+    {
+        if (person is { Tenant: null } or { User.IsMaster: true })
+        {
+            return Refusal.Forbidden("The staff of the host and users with a master login get no login links.");
+        }
+
+        if (person.User is not { IsContained: true })
+        {
+            var login = await authenticator.FindAsync(person.LoginId, cancel);
+            if (login is not null && login.Admits(null))
+            {
+                return login;
+            }
+        }
+
+        return Refusal.Conflict(
             "The login is not possible", $"{person.Name} is suspended, contained or shared, or needs single sign-on.");
+    }
 }

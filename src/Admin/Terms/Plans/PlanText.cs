@@ -37,40 +37,65 @@ internal static class PlanText
     {
         var old = plan.Values;
         var limits = old.Tenant;
-        var (each, sending) = (old.MailboxOctets, new Dictionary<string, string>(plan.Sending));
-        string[] named = [.. asked.Off ?? [], .. asked.On ?? []];
-        var refusal = Apply(ref limits, asked) is { } invalid ? invalid
-            : asked.MailboxStorage is { } size && !LimitText.TryStorage(size, out each)
-                ? Refusal.Invalid("The mailbox storage", $"{LimitText.SizeForms}, none or inherit is expected.")
-            : Names(Bits(named)).Length != named.Length
-                ? Refusal.Invalid(
-                    "The list of switches", $"Name each at most once: {string.Join(", ", Names(UserSwitches.All))}.")
-            : Apply(sending, asked.Sending);
-        if (refusal is not null)
+        if (Apply(ref limits, asked) is { } invalidLimit)
         {
-            return refusal;
+            return invalidLimit;
         }
 
-        var values = new PlanValues(
-            WithoutNone(limits), each,
-            asked.Off is null ? old.Off & ~Bits(named) : Bits(asked.Off),
-            asked.On is null ? old.On & ~Bits(named) : Bits(asked.On));
+        var mailboxOctets = old.MailboxOctets;
+        if (asked.MailboxStorage is { } size && !LimitText.TryStorage(size, out mailboxOctets))
+        {
+            return Refusal.Invalid("The mailbox storage", $"{LimitText.SizeForms}, none or inherit is expected.");
+        }
+
+        string[] names = [.. asked.Off ?? [], .. asked.On ?? []];
+        var named = Bits(names);
+        var hasUnknownOrRepeatedName = Names(named).Length != names.Length;
+        if (hasUnknownOrRepeatedName)
+        {
+            return Refusal.Invalid(
+                "The list of switches", $"Name each at most once: {string.Join(", ", Names(UserSwitches.All))}.");
+        }
+
+        var sending = new Dictionary<string, string>(plan.Sending);
+        if (Apply(sending, asked.Sending) is { } invalidSending)
+        {
+            return invalidSending;
+        }
+
+        // A list that the request leaves out keeps its switches, except those that the other list names.
+        var off = asked.Off is null ? old.Off & ~named : Bits(asked.Off);
+        var on = asked.On is null ? old.On & ~named : Bits(asked.On);
+        var values = new PlanValues(WithoutNone(limits), mailboxOctets, off, on);
         return new ServicePlan(plan.Name, values, sending);
     }
 
     /// <summary>Changes the limits of a whole tenant that the request names.</summary>
     public static Refusal? Apply(ref TenantLimits limits, PlanDefinition asked)
     {
-        long? users = limits.Users, domains = limits.Domains, total = limits.Octets;
-        var refusal = asked.TotalStorage is { } size && !LimitText.TryStorage(size, out total)
-                ? Refusal.Invalid("The total storage", $"{LimitText.SizeForms}, or none, is expected.")
-            : Count("users", asked.MaxUsers, ref users) ?? Count("domains", asked.MaxDomains, ref domains);
-        limits = new(total, (int?)users, (int?)domains);
-        return refusal;
+        var total = limits.Octets;
+        if (asked.TotalStorage is { } size && !LimitText.TryStorage(size, out total))
+        {
+            return Refusal.Invalid("The total storage", $"{LimitText.SizeForms}, or none, is expected.");
+        }
 
-        static Refusal? Count(string what, string? text, ref long? value) =>
-            text is null || LimitText.TryNumber(text, int.MaxValue, out value) ? null
-            : Refusal.Invalid($"The number of {what}", $"Use a number from 1 to {int.MaxValue}, or none.");
+        long? users = limits.Users;
+        if (asked.MaxUsers is { } userCount && !LimitText.TryNumber(userCount, int.MaxValue, out users))
+        {
+            return InvalidCount("users");
+        }
+
+        long? domains = limits.Domains;
+        if (asked.MaxDomains is { } domainCount && !LimitText.TryNumber(domainCount, int.MaxValue, out domains))
+        {
+            return InvalidCount("domains");
+        }
+
+        limits = new(total, (int?)users, (int?)domains);
+        return null;
+
+        static Refusal InvalidCount(string what) =>
+            Refusal.Invalid($"The number of {what}", $"Use a number from 1 to {int.MaxValue}, or none.");
     }
 
     public static TenantLimits WithoutNone(TenantLimits limits) =>

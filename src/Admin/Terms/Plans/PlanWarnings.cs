@@ -104,10 +104,17 @@ internal sealed class PlanWarnings(ExcessSearch search, PlanOverrides overrides)
 
         string[] names =
             [.. from one in found where !one.IsCutOff select $"{one.Name} ({Text(one.Used)} of {Text(one.Limit)})"];
-        caller.Warn(names is [] ? null : $"Over the {title}: {NameList.Write(names)}. Nothing was deleted, but "
-            + (isSize ? "new mail is refused until there is room." : "no more can be added."));
-        caller.Warn(names.Length == found.Length ? null
-            : Invariant($"The {title} was checked only for the first {kind.CheckedMax:N0}. Others may exceed it."));
+        if (names is not [])
+        {
+            var effect = isSize ? "new mail is refused until there is room." : "no more can be added.";
+            caller.Warn($"Over the {title}: {NameList.Write(names)}. Nothing was deleted, but {effect}");
+        }
+
+        if (names.Length != found.Length)
+        {
+            caller.Warn(
+                Invariant($"The {title} was checked only for the first {kind.CheckedMax:N0}. Others may exceed it."));
+        }
 
         string Text(long value) => isSize ? StorageText.Size(value) : Invariant($"{value}");
     }

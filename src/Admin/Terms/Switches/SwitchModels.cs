@@ -59,8 +59,20 @@ internal sealed record SwitchChange(
 
     public static SwitchChange FromForm(Func<string, string?> settingOf) => From(settingOf) with { IsForm = true };
 
-    public bool? SettingOf(string name) =>
-        On?.Contains(name) == true ? true : Off?.Contains(name) == true ? false : null;
+    public bool? SettingOf(string name)
+    {
+        if (On?.Contains(name) == true)
+        {
+            return true;
+        }
+
+        if (Off?.Contains(name) == true)
+        {
+            return false;
+        }
+
+        return null;
+    }
 
     public string[] Names() => [.. On ?? [], .. Off ?? [], .. Default ?? []];
 }

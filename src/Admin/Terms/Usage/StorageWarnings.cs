@@ -116,7 +116,9 @@ internal sealed class StorageWarnings(
 
     private SpoolPlan Write(TenantLevel tenant, AccountRecord user)
     {
-        var (language, body, now) = (mail.LanguageOf(user), bodies.NextId(), time.GetUtcNow());
+        var language = mail.LanguageOf(user);
+        var body = bodies.NextId();
+        var now = time.GetUtcNow();
         var (subject, text) = TextOf(tenant, language);
         var message = mail.Write(
             language, $"{AddressName.Postmaster}@{user.DomainName}", user.Address, subject, text, body, now);

@@ -151,8 +151,12 @@ internal sealed class SendingStore(ISqlEngine engine) : ISendingStore
     private static async ValueTask<SendingRules> ReadRulesAsync(ISqlSession session)
     {
         var pools = await SourcePoolStore.ReadAllAsync(session).ConfigureAwait(false);
-        var withPool = pools.IsEmpty ? []
-            : await session.NumbersAsync(TenantsWithPool, SendingSetting.None).ConfigureAwait(false);
+        ImmutableArray<long> withPool = [];
+        if (!pools.IsEmpty)
+        {
+            withPool = await session.NumbersAsync(TenantsWithPool, SendingSetting.None).ConfigureAwait(false);
+        }
+
         var ofDestinations = new SqlLookup<(string, string, string)>(
             "SELECT destination, name, value FROM destination_sending",
             static row => (row.Text(0), row.Text(1), row.Text(2)));
@@ -171,8 +175,12 @@ internal sealed class SendingStore(ISqlEngine engine) : ISendingStore
     private static async ValueTask<SendingRules> WithTenantAsync(
         ISqlSession session, SendingRules rules, TenantId tenant)
     {
-        var ofDomains = rules.Pools.Count == 0 ? []
-            : await session.ListAsync(DomainPools("$1"), tenant.Value).ConfigureAwait(false);
+        ImmutableArray<(string, string, string)> ofDomains = [];
+        if (rules.Pools.Count > 0)
+        {
+            ofDomains = await session.ListAsync(DomainPools("$1"), tenant.Value).ConfigureAwait(false);
+        }
+
         var values = await ReadAsync(session, new(SendingLevel.Tenant, tenant.Value)).ConfigureAwait(false);
         return WithTenant(rules, tenant, values, ofDomains);
     }
@@ -215,13 +223,18 @@ internal sealed class SendingStore(ISqlEngine engine) : ISendingStore
 
         foreach (var (name, value) in values)
         {
-            _ = value is null
-                ? await session.RunAsync($"DELETE FROM {table} WHERE {column} = $1 AND name = $2", of.Key, name)
-                    .ConfigureAwait(false)
-                : await session.RunAsync(
+            if (value is null)
+            {
+                _ = await session.RunAsync($"DELETE FROM {table} WHERE {column} = $1 AND name = $2", of.Key, name)
+                    .ConfigureAwait(false);
+            }
+            else
+            {
+                _ = await session.RunAsync(
                     $"INSERT INTO {table} ({column}, name, value) VALUES ($1, $2, $3) "
                     + $"ON CONFLICT ({column}, name) DO UPDATE SET value = excluded.value",
                     of.Key, name, value).ConfigureAwait(false);
+            }
         }
 
         return DirectoryChange.Done;

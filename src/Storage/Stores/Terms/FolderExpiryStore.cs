@@ -98,9 +98,17 @@ internal sealed class FolderExpiryStore(ISqlEngine engine) : IFolderExpirySearch
             }
         }
 
-        next ??= domains.Length < DomainsPerPage ? null
-            : FormattableString.Invariant($"{domains[^1].Tenant} {domains[^1].Id + 1} ");
-        var expired = mailboxes.Count == 0 ? [] : await ListExpiredAsync(session, mailboxes, now).ConfigureAwait(false);
+        if (next is null && domains.Length == DomainsPerPage)
+        {
+            next = FormattableString.Invariant($"{domains[^1].Tenant} {domains[^1].Id + 1} ");
+        }
+
+        ImmutableArray<ExpiredFolder> expired = [];
+        if (mailboxes.Count > 0)
+        {
+            expired = await ListExpiredAsync(session, mailboxes, now).ConfigureAwait(false);
+        }
+
         var isCut = expired.Length == FoldersPerPage
             || expired.Any(static folder => folder.Removal.Numbers.Length == MessagesPerCommit);
         return new(expired, next, domains.Length + mailboxes.Count, isCut);
@@ -117,15 +125,19 @@ internal sealed class FolderExpiryStore(ISqlEngine engine) : IFolderExpirySearch
         var expired = ImmutableArray.CreateBuilder<ExpiredFolder>();
         foreach (var folder in folders.Where(one => IsExpired(one.Oldest, one.Days)).Take(FoldersPerPage))
         {
-            var messages = (await session.ListAsync(
+            var oldest = await session.ListAsync(
                 Messages, static row => (Number: row.Number(0), Octets: row.Number(1)), folder.Mailbox, folder.Id,
-                MessagesPerCommit).ConfigureAwait(false)).RemoveAll(message => !IsExpired(message.Number, folder.Days));
-            if (!messages.IsEmpty)
+                MessagesPerCommit).ConfigureAwait(false);
+            var messages = oldest.RemoveAll(message => !IsExpired(message.Number, folder.Days));
+            if (messages.IsEmpty)
             {
-                expired.Add(new(new(folder.Mailbox), new MailboxChange.Remove(
-                    new((int)folder.Id), [.. messages.Select(static message => new MessageNumber(message.Number))],
-                    messages.Sum(static message => message.Octets))));
+                continue;
             }
+
+            var numbers = messages.Select(static message => new MessageNumber(message.Number));
+            var octets = messages.Sum(static message => message.Octets);
+            var removal = new MailboxChange.Remove(new((int)folder.Id), [.. numbers], octets);
+            expired.Add(new(new(folder.Mailbox), removal));
         }
 
         return expired.DrainToImmutable();

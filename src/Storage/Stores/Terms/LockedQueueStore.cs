@@ -20,6 +20,10 @@ internal sealed class LockedQueueStore(ISqlEngine engine)
     /// <summary>With a join instead, PostgreSQL would scan the whole queue.</summary>
     private const string OfLocked = $"FROM spool WHERE {IsOutbound} AND tenant = l.tenant";
 
+    private const string Backlogs =
+        $"SELECT l.tenant, (SELECT count(*) {OfLocked}), (SELECT CAST(sum(octets) AS bigint) {OfLocked}) "
+        + $"FROM ({Locked}) l WHERE (SELECT count(*) {OfLocked}) > 0";
+
     public ValueTask<ImmutableArray<SpoolRow>> ListAsync(
         TenantId tenant, SpoolId after, int limit, CancellationToken cancellationToken) => engine.ReadAsync(
         session => session.ListAsync(
@@ -44,11 +48,15 @@ internal sealed class LockedQueueStore(ISqlEngine engine)
             static async session =>
             {
                 var count = await session.NumberAsync($"SELECT count(*) FROM ({Locked}) l").ConfigureAwait(false) ?? 0;
-                return (count, count == 0 ? [] : await session.ListAsync(
-                    $"SELECT l.tenant, (SELECT count(*) {OfLocked}), (SELECT CAST(sum(octets) AS bigint) {OfLocked}) "
-                    + $"FROM ({Locked}) l WHERE (SELECT count(*) {OfLocked}) > 0",
-                    static row => new TenantBacklog(new(row.Number(0)), row.Number(1), row.Number(2)))
-                    .ConfigureAwait(false));
+                if (count == 0)
+                {
+                    return (0, []);
+                }
+
+                var backlogs = await session.ListAsync(
+                    Backlogs, static row => new TenantBacklog(new(row.Number(0)), row.Number(1), row.Number(2)))
+                    .ConfigureAwait(false);
+                return (count, backlogs);
             },
             stop);
 }

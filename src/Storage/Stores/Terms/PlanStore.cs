@@ -49,9 +49,16 @@ internal sealed class PlanStore(ISqlEngine engine)
     /// Returns false if the plan does not exist. Until a directory change ends, the plan can then be changed but not
     /// removed.
     /// </summary>
-    public static async ValueTask<bool> HoldAsync(ISqlSession session, string? name) => name is null
-        || await session.NumberAsync(session is DirectorySession ? Exists + " FOR KEY SHARE" : Exists, name)
-            .ConfigureAwait(false) is not null;
+    public static async ValueTask<bool> HoldAsync(ISqlSession session, string? name)
+    {
+        if (name is null)
+        {
+            return true;
+        }
+
+        var sql = session is DirectorySession ? Exists + " FOR KEY SHARE" : Exists;
+        return await session.NumberAsync(sql, name).ConfigureAwait(false) is not null;
+    }
 
     /// <summary>Like <see cref="HoldAsync"/>, for several plans. Returns the names of those that exist.</summary>
     public static ValueTask<ImmutableArray<string>> HoldAllAsync(ISqlSession session, string[] names) =>
@@ -69,10 +76,13 @@ internal sealed class PlanStore(ISqlEngine engine)
     }
 
     /// <param name="isCounted">Also counts the tenants and users who have the plan.</param>
-    public async ValueTask<ServicePlan?> FindAsync(string name, bool isCounted, CancellationToken cancellationToken) =>
-        (await engine.ReadAsync(
-            session => ReadAsync(session, isCounted ? Counted + "WHERE name = $1" : Find, name), cancellationToken)
-            .ConfigureAwait(false)).FirstOrDefault();
+    public async ValueTask<ServicePlan?> FindAsync(string name, bool isCounted, CancellationToken cancellationToken)
+    {
+        var sql = isCounted ? Counted + "WHERE name = $1" : Find;
+        var plans = await engine.ReadAsync(session => ReadAsync(session, sql, name), cancellationToken)
+            .ConfigureAwait(false);
+        return plans.FirstOrDefault();
+    }
 
     public ValueTask<ImmutableArray<ServicePlan>> ListAsync(
         string after, int limit, CancellationToken cancellationToken) => engine.ReadAsync(
@@ -130,10 +140,17 @@ internal sealed class PlanStore(ISqlEngine engine)
     public Task<DirectoryChange> AssignAsync(AccountRecord user, string? plan, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(user), ChangeNotice.Of(user, Topics.Directory | Topics.Limits),
-            async session => !await HoldAsync(session, plan).ConfigureAwait(false) ? DirectoryChange.Conflict
-                : await session.ChangeRowAsync(
+            async session =>
+            {
+                if (!await HoldAsync(session, plan).ConfigureAwait(false))
+                {
+                    return DirectoryChange.Conflict;
+                }
+
+                return await session.ChangeRowAsync(
                     "UPDATE account SET plan = nullif($2, '') WHERE id = $1 AND removed IS NULL", user.Id.Value,
-                    plan ?? "").ConfigureAwait(false),
+                    plan ?? "").ConfigureAwait(false);
+            },
             cancellationToken);
 
     private static TenantLimits LimitsOf(ISqlRow row, int first) =>
@@ -141,7 +158,9 @@ internal sealed class PlanStore(ISqlEngine engine)
 
     private static async ValueTask WriteAsync(ISqlSession session, ServicePlan? old, ServicePlan plan)
     {
-        var (name, now, before) = (plan.Name, plan.Values, old?.Values ?? plan.Values);
+        var name = plan.Name;
+        var now = plan.Values;
+        var before = old?.Values ?? now;
         if (old?.Values != now)
         {
             _ = await session.RunAsync(

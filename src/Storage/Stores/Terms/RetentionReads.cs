@@ -12,6 +12,9 @@ internal static class RetentionReads
     public const string OfAccount = "a.id, a.retention_days, a.own_retention_days, "
         + "coalesce((SELECT f.oldest FROM folder f WHERE f.mailbox = a.id AND f.id = 1), 9223372036854775807)";
 
+    /// <summary>The position of the first column that follows <see cref="OfAccount"/>.</summary>
+    public const int AfterAccount = 4;
+
     /// <summary>The columns of the domain "d" that <see cref="Inherited"/> takes.</summary>
     public const string OfDomain =
         "(SELECT t.retention_days FROM tenant t WHERE t.id = d.tenant), d.retention_days, d.own_retention_days";
@@ -23,6 +26,11 @@ internal static class RetentionReads
         + "(SELECT d.own_retention_days FROM domain d WHERE d.id = a.domain) "
         + "FROM account a WHERE a.removed IS NULL AND a.id > $1 ";
 
+    // The positions of the columns of OfAccount that follow the id.
+    private const int DaysColumn = 1;
+    private const int OwnDaysColumn = 2;
+    private const int OldestColumn = 3;
+
     private const string Shortest =
         "SELECT min(days) FROM ("
         + "SELECT min(retention_days) AS days FROM tenant WHERE retention_days > 0 UNION ALL "
@@ -33,6 +41,8 @@ internal static class RetentionReads
 
     /// <summary>Uses the folder index, so that each batch does not rescan the older mail of other folders.</summary>
     internal const string ListExpired = $"SELECT number{OfInbox}internal_date < $2 ORDER BY uid LIMIT $3";
+
+    private const string OldestKept = $"SELECT min(internal_date){OfInbox}internal_date >= $2";
 
     private const string OfInbox = " FROM message WHERE mailbox = $1 AND folder = 1 AND removed IS NULL AND ";
 
@@ -51,7 +61,7 @@ internal static class RetentionReads
         var rows = await session.ListAsync(
             Mailboxes + "ORDER BY a.id LIMIT $2",
             row => (Mailbox: new MailboxId(row.Number(0)),
-                Candidate: Candidate(row, Inherited(row, 4, presetDays), now)),
+                Candidate: Candidate(row, Inherited(row, AfterAccount, presetDays), now)),
             after.Value, limit).ConfigureAwait(false);
         return new(
             [.. rows.Select(static row => row.Candidate).OfType<RetentionCandidate>()],
@@ -74,25 +84,55 @@ internal static class RetentionReads
         var numbers = await session.ListAsync(
             ListExpired, static row => new MessageNumber(row.Number(0)), mailbox.Value,
             before.ToUnixTimeMilliseconds(), limit + 1L).ConfigureAwait(false);
-        var isAll = numbers.Length <= limit;
-        var oldest = !isAll ? null : await session.NumberAsync(
-            $"SELECT min(internal_date){OfInbox}internal_date >= $2", mailbox.Value, before.ToUnixTimeMilliseconds())
+        var last = new MessageNumber(lastNumber.Value);
+        if (numbers.Length > limit)
+        {
+            return new(numbers[..limit], false, null, last);
+        }
+
+        var oldestKept = await session.NumberAsync(OldestKept, mailbox.Value, before.ToUnixTimeMilliseconds())
             .ConfigureAwait(false);
-        return new(
-            isAll ? numbers : numbers[..limit], isAll,
-            oldest is { } date ? DateTimeOffset.FromUnixTimeMilliseconds(date) : null,
-            new MessageNumber(lastNumber.Value));
+        if (oldestKept is not { } date)
+        {
+            return new(numbers, true, null, last);
+        }
+
+        return new(numbers, true, DateTimeOffset.FromUnixTimeMilliseconds(date), last);
     }
 
-    public static PartyLimit Inherited(ISqlRow row, int first, int? presetDays) =>
-        new(presetDays > 0 ? presetDays : null, row.NumberOrNull(first), row.NumberOrNull(first + 1), null,
-            row.NumberOrNull(first + 2)) { IsRetention = true };
+    /// <param name="first">The position of the columns of <see cref="OfDomain"/>.</param>
+    public static PartyLimit Inherited(ISqlRow row, int first, int? presetDays)
+    {
+        var preset = presetDays > 0 ? presetDays : null;
+        var ofTenant = row.NumberOrNull(first);
+        var ofDomain = row.NumberOrNull(first + 1);
+        var ownOfDomain = row.NumberOrNull(first + 2);
+        return new(preset, ofTenant, ofDomain, null, ownOfDomain) { IsRetention = true };
+    }
+
+    /// <summary>True if the host or the tenant has set a time for the account itself.</summary>
+    public static bool HasOwnTime(ISqlRow row) =>
+        row.NumberOrNull(DaysColumn) > 0 || row.NumberOrNull(OwnDaysColumn) > 0;
 
     /// <summary>Returns null if nothing has expired.</summary>
-    public static RetentionCandidate? Candidate(ISqlRow row, PartyLimit inherited, DateTimeOffset now) =>
-        (inherited with { Mailbox = row.NumberOrNull(1), OwnMailbox = row.NumberOrNull(2) }).InForce.Value
-            is > 0 and var days && now.AddDays(-days) is var before
-        && row.Number(3) < before.ToUnixTimeMilliseconds()
-            ? new(new MailboxId(row.Number(0)), before)
-            : null;
+    public static RetentionCandidate? Candidate(ISqlRow row, PartyLimit inherited, DateTimeOffset now)
+    {
+        var limit = inherited with
+        {
+            Mailbox = row.NumberOrNull(DaysColumn),
+            OwnMailbox = row.NumberOrNull(OwnDaysColumn),
+        };
+        if (limit.InForce.Value is not { } days || days <= 0)
+        {
+            return null;
+        }
+
+        var before = now.AddDays(-days);
+        if (row.Number(OldestColumn) >= before.ToUnixTimeMilliseconds())
+        {
+            return null;
+        }
+
+        return new(new MailboxId(row.Number(0)), before);
+    }
 }

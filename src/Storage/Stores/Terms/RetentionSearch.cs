@@ -51,18 +51,36 @@ internal sealed class RetentionSearch(ISqlEngine engine) : IRetentionSearch
     private static async ValueTask<RetentionBatch> InAccountsAsync(
         ISqlSession session, long after, int? presetDays, DateTimeOffset now, int limit)
     {
-        var rows = await session.ListAsync(
-            Accounts,
-            row => (Id: row.Number(0),
-                Found: RetentionReads.Candidate(row, RetentionReads.Inherited(row, 4, presetDays), now)),
-            after, limit).ConfigureAwait(false);
-        var rest = rows.Length == limit ? new([], FormattableString.Invariant($"account {rows[^1].Id}"), 0)
-            : presetDays > 0 || await session.NumberAsync(IsAnyInherited).ConfigureAwait(false) is not null
-                ? await InDomainsAsync(session, 0, "", presetDays, now, limit).ConfigureAwait(false)
-                : new([], null, 0);
-        return new(
-            [.. rows.Select(static row => row.Found).OfType<RetentionCandidate>(), .. rest.Candidates], rest.Next,
-            rows.Length + rest.Examined);
+        var rows = await session.ListAsync(Accounts, ReadAccount, after, limit).ConfigureAwait(false);
+        var found = rows.Select(static row => row.Found).OfType<RetentionCandidate>();
+        if (rows.Length == limit)
+        {
+            return new([.. found], FormattableString.Invariant($"account {rows[^1].Id}"), rows.Length);
+        }
+
+        if (!await IsAnyInheritedAsync(session, presetDays).ConfigureAwait(false))
+        {
+            return new([.. found], null, rows.Length);
+        }
+
+        var rest = await InDomainsAsync(session, 0, "", presetDays, now, limit).ConfigureAwait(false);
+        return new([.. found, .. rest.Candidates], rest.Next, rows.Length + rest.Examined);
+
+        (long Id, RetentionCandidate? Found) ReadAccount(ISqlRow row)
+        {
+            var inherited = RetentionReads.Inherited(row, RetentionReads.AfterAccount, presetDays);
+            return (row.Number(0), RetentionReads.Candidate(row, inherited, now));
+        }
+    }
+
+    private static async ValueTask<bool> IsAnyInheritedAsync(ISqlSession session, int? presetDays)
+    {
+        if (presetDays > 0)
+        {
+            return true;
+        }
+
+        return await session.NumberAsync(IsAnyInherited).ConfigureAwait(false) is not null;
     }
 
     /// <param name="after">If it is not empty, only the rest of the domain <paramref name="first"/> is read.</param>
@@ -74,19 +92,41 @@ internal sealed class RetentionSearch(ISqlEngine engine) : IRetentionSearch
             Domains, row => (Id: row.Number(0), Days: RetentionReads.Inherited(row, 1, presetDays)), first, domainsMax)
             .ConfigureAwait(false);
         var days = domains.Where(static domain => domain.Days.InForce.Value > 0).ToDictionary();
-        var isResumed = after.Length > 0 && days.ContainsKey(first);
 
-        // An account with a time of its own has been visited already.
-        var rows = await session.ListAsync(
-            isResumed ? RestOfDomain : OfDomains,
-            row => (Domain: row.Number(4), Name: row.Text(5),
-                Found: row.NumberOrNull(1) > 0 || row.NumberOrNull(2) > 0 ? null
-                    : RetentionReads.Candidate(row, days[row.Number(4)], now)),
-            isResumed ? [limit, first, after] : [limit, days.Keys.ToArray()]).ConfigureAwait(false);
-        var next = rows.Length == limit ? FormattableString.Invariant($"domain {rows[^1].Domain} {rows[^1].Name}")
-            : domains.Length == domainsMax ? FormattableString.Invariant($"domain {domains[^1].Id + 1} ")
-            : null;
-        return new(
-            [.. rows.Select(static row => row.Found).OfType<RetentionCandidate>()], next, domains.Length + rows.Length);
+        var sql = OfDomains;
+        object?[] values = [limit, days.Keys.ToArray()];
+        if (after.Length > 0 && days.ContainsKey(first))
+        {
+            sql = RestOfDomain;
+            values = [limit, first, after];
+        }
+
+        var rows = await session.ListAsync(sql, ReadMember, values).ConfigureAwait(false);
+        string? next = null;
+        if (rows.Length == limit)
+        {
+            next = FormattableString.Invariant($"domain {rows[^1].Domain} {rows[^1].Name}");
+        }
+        else if (domains.Length == domainsMax)
+        {
+            next = FormattableString.Invariant($"domain {domains[^1].Id + 1} ");
+        }
+
+        var found = rows.Select(static row => row.Found).OfType<RetentionCandidate>();
+        return new([.. found], next, domains.Length + rows.Length);
+
+        (long Domain, string Name, RetentionCandidate? Found) ReadMember(ISqlRow row)
+        {
+            var domain = row.Number(RetentionReads.AfterAccount);
+            var name = row.Text(RetentionReads.AfterAccount + 1);
+
+            // An account with a time of its own has been visited already.
+            if (RetentionReads.HasOwnTime(row))
+            {
+                return (domain, name, null);
+            }
+
+            return (domain, name, RetentionReads.Candidate(row, days[domain], now));
+        }
     }
 }

@@ -51,9 +51,16 @@ internal sealed class StorageWarningStore(ISqlEngine engine)
     public ValueTask<ImmutableArray<long>> ListRecipientsAsync(TenantId tenant, long role, CancellationToken cancel) =>
         engine.ReadAsync(
             async session =>
-                await session.NumbersAsync(Administrators, tenant.Value, role, RecipientsMax).ConfigureAwait(false)
-                    is [_, ..] found
-                    ? found : await session.NumbersAsync(Postmaster, tenant.Value).ConfigureAwait(false),
+            {
+                var administrators = await session.NumbersAsync(Administrators, tenant.Value, role, RecipientsMax)
+                    .ConfigureAwait(false);
+                if (!administrators.IsEmpty)
+                {
+                    return administrators;
+                }
+
+                return await session.NumbersAsync(Postmaster, tenant.Value).ConfigureAwait(false);
+            },
             cancel);
 
     /// <summary>Lists the administrators who have a recovery address and no mailbox.</summary>
