@@ -14,13 +14,14 @@ internal static class SharingFeatures
     private const string GranteeName =
         "(SELECT CASE WHEN share.grantee > 0 THEN (SELECT u.folded || '@' || e.folded FROM account u "
         + "JOIN domain e ON e.id = u.domain WHERE u.id = share.grantee AND u.tenant = o.tenant) "
-        + "WHEN share.grantee = -2 * o.tenant - 1 THEN 'anyone' WHEN share.grantee % 2 = 0 THEN (SELECT '$' || "
+        + $"WHEN share.grantee = {ShareSql.AnyoneOfOwner} THEN 'anyone' "
+        + "WHEN share.grantee % 2 = 0 THEN (SELECT '$' || "
         + "g.folded FROM user_group g WHERE g.id = -share.grantee / 2 AND g.tenant = o.tenant) END "
         + "FROM account o WHERE o.id = share.mailbox)";
 
     private const string GranteeId =
-        "SELECT -2 * o.tenant - 1 FROM account o WHERE o.id = $1 AND $2 = 'anyone' "
-        + "UNION ALL SELECT -2 * g.id FROM account o JOIN user_group g ON g.tenant = o.tenant "
+        $"SELECT {ShareSql.AnyoneOfOwner} FROM account o WHERE o.id = $1 AND $2 = 'anyone' "
+        + $"UNION ALL SELECT {ShareSql.GranteeOfGroup} FROM account o JOIN user_group g ON g.tenant = o.tenant "
         + "WHERE o.id = $1 AND g.folded = substr($2, 2) AND substr($2, 1, 1) = '$' "
         + "UNION ALL SELECT u.id FROM account o CROSS JOIN domain e CROSS JOIN account u WHERE o.id = $1 "
         + "AND e.tenant = o.tenant AND u.domain = e.id AND u.folded = replace($2, '@' || e.folded, '') "

@@ -15,14 +15,20 @@ internal static class ShareSql
     /// <summary>The value of ShareKind.Folder. The only lower kind is <see cref="Membership"/>.</summary>
     public const string FolderShare = "2";
 
+    /// <summary>The grantee for all users of the tenant of the owner "o".</summary>
+    public const string AnyoneOfOwner = "-2 * o.tenant - 1";
+
+    /// <summary>The grantee for the group "g".</summary>
+    public const string GranteeOfGroup = "-2 * g.id";
+
     /// <summary>
     /// The grantees that include user $1: the user, the user's tenant and the user's groups in that tenant. With a join
     /// to the groups, PostgreSQL would visit every group of the tenant.
     /// </summary>
     public const string GranteesOfReader = $"""
         (SELECT u.id FROM account u WHERE u.id = $1
-        UNION ALL SELECT -2 * u.tenant - 1 FROM account u WHERE u.id = $1
-        UNION ALL SELECT -2 * m.user_group FROM group_member m WHERE m.account = $1
+        UNION ALL SELECT {AnyoneOfUser} FROM account u WHERE u.id = $1
+        UNION ALL SELECT {GroupOfMember} FROM group_member m WHERE m.account = $1
             AND (SELECT g.tenant FROM user_group g WHERE g.id = m.user_group) = {TenantOfReader})
         """;
 
@@ -65,10 +71,10 @@ internal static class ShareSql
         """;
 
     /// <summary>The identifier of the grantee of "s". It is NULL unless the grantee is in the tenant of "o".</summary>
-    public const string Identifier = """
+    public const string Identifier = $"""
         CASE WHEN s.grantee > 0 THEN (SELECT u.local_part || '@' || e.name FROM account u
             JOIN domain e ON e.id = u.domain WHERE u.id = s.grantee AND u.tenant = o.tenant)
-        WHEN s.grantee = -2 * o.tenant - 1 THEN 'anyone'
+        WHEN s.grantee = {AnyoneOfOwner} THEN 'anyone'
         WHEN s.grantee % 2 = 0 THEN (SELECT '$' || g.name FROM user_group g
             WHERE g.id = -s.grantee / 2 AND g.tenant = o.tenant)
         END
@@ -79,9 +85,17 @@ internal static class ShareSql
             JOIN tenant t ON t.id = abs(a.tenant) WHERE a.id = o.id), o.switches_off | o.host_switches_off)
         """;
 
-    /// <summary>The states are Moving, Held and Away. A test compares them with MailboxRules.</summary>
+    /// <summary>A test compares these states with MailboxRules.</summary>
+    private const string ClosedStates = $"{MoveStateValues.Moving}, {MoveStateValues.Held}, {MoveStateValues.Away}";
+
     private const string OwnerIsClosed =
-        "EXISTS (SELECT 1 FROM user_move v WHERE v.mailbox = o.id AND v.state IN (1, 2, 4))";
+        $"EXISTS (SELECT 1 FROM user_move v WHERE v.mailbox = o.id AND v.state IN ({ClosedStates}))";
+
+    /// <summary>The grantee for all users of the tenant of "u".</summary>
+    private const string AnyoneOfUser = "-2 * u.tenant - 1";
+
+    /// <summary>The grantee for the group of the membership "m".</summary>
+    private const string GroupOfMember = "-2 * m.user_group";
 
     private const string OwnerShares = $"({SwitchSql.OfOwner} & {SwitchBits.Sharing}) = 0";
 

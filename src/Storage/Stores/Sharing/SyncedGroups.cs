@@ -33,8 +33,9 @@ internal static class SyncedGroups
     {
         var groups = await engine.ReadAsync(
             session => session.ListAsync(
-                "SELECT g.id, g.name, g.directory_key, (SELECT s.mailbox FROM share s WHERE s.grantee = -2 * g.id "
-                + "LIMIT 1) FROM user_group g WHERE g.tenant = $1 ORDER BY g.folded",
+                "SELECT g.id, g.name, g.directory_key, "
+                + $"(SELECT s.mailbox FROM share s WHERE s.grantee = {ShareSql.GranteeOfGroup} LIMIT 1) "
+                + "FROM user_group g WHERE g.tenant = $1 ORDER BY g.folded",
                 static row => new StoredGroup(
                     row.Number(0), row.Text(1), row.IsNull(2) ? null : row.Text(2), !row.IsNull(3)),
                 tenant.Value),

@@ -2,7 +2,12 @@ using MailCluster.Actors.Storage;
 
 namespace MailCluster.Storage.Stores.Terms;
 
-/// <summary>The conditions that an account is suspended or active. No query spells them out by itself.</summary>
+/// <summary>The conditions that an account is suspended or active.</summary>
+/// <remarks>
+/// Three narrower conditions differ from <see cref="IsActive"/> on purpose. The released filter "active" of the list
+/// of users means only "not suspended". The tenant's address book leaves out only users who are suspended themselves,
+/// because the others still receive mail. IdentitySql.IsLocked also covers a mailbox that has become shared.
+/// </remarks>
 internal static class AccountStateSql
 {
     /// <summary>The account "a" or its tenant "t" is suspended. It is <see cref="AccountRecord.Suspended"/>.</summary>

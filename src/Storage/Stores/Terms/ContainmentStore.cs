@@ -11,9 +11,6 @@ namespace MailCluster.Storage.Stores.Terms;
 /// <summary>Contains and releases stolen accounts, and finds their queued mail.</summary>
 internal sealed class ContainmentStore(ISqlEngine engine, TimeProvider time)
 {
-    private const long ByTenant = 1;
-    private const long ByHost = 2;
-
     private const string Contain =
         "UPDATE account SET contained = CASE WHEN contained > $3 THEN contained ELSE $3 END, salt = $4, "
         + "iterations = $5, stored_key = $6, server_key = $7, foreign_hash = NULL, app_passwords = NULL, "
@@ -41,7 +38,7 @@ internal sealed class ContainmentStore(ISqlEngine engine, TimeProvider time)
                 await RecoveryStore.ForgetPersonAsync(session, user).ConfigureAwait(false);
                 var values = await CredentialWriter.ValuesAsync(session, keys).ConfigureAwait(false);
                 return await session.ChangeRowAsync(
-                    Contain, [user.Id.Value, user.Tenant.Value, byHost ? ByHost : ByTenant, .. values])
+                    Contain, [user.Id.Value, user.Tenant.Value, RankOf(byHost), .. values])
                     .ConfigureAwait(false);
             },
             cancellationToken);
@@ -62,7 +59,7 @@ internal sealed class ContainmentStore(ISqlEngine engine, TimeProvider time)
             session => session.ChangeRowAsync(
                 "UPDATE account SET contained = 0, void_before = CASE WHEN contained = 0 THEN void_before ELSE $4 END "
                 + "WHERE id = $1 AND tenant = $2 AND contained <= $3",
-                user.Id.Value, user.Tenant.Value, byHost ? ByHost : ByTenant,
+                user.Id.Value, user.Tenant.Value, RankOf(byHost),
                 time.GetUtcNow().ToUnixTimeMilliseconds()),
             cancellationToken).ConfigureAwait(false);
     }
@@ -88,6 +85,8 @@ internal sealed class ContainmentStore(ISqlEngine engine, TimeProvider time)
             after = rows[^1].Id;
         }
     }
+
+    private static long RankOf(bool isHost) => (long)(isHost ? ContainedBy.Host : ContainedBy.Tenant);
 
     /// <summary>
     /// Leaves out DSNs for other people, the copies that another tenant forwards (invariant I9), and those that the

@@ -15,12 +15,12 @@ internal static class InheritedTerms
     private const string FormerName = "substr(o.folded, 1, length(o.folded) - length(CAST(o.id AS text)) - 1)";
 
     private const string IsSuspendedByHost = "(o.suspended AND o.suspended_by_host <> 0)";
-    private const string ContainedByHost = "2";
+    private const string IsContainedByHost = $"o.contained = {ContainedByValues.Host}";
 
     private const string FindRemoved = $"""
         SELECT {FormerName}, o.id,
             CASE WHEN o.plan IS NOT NULL OR o.host_switches_off <> 0 OR {IsSuspendedByHost}
-                OR o.contained = {ContainedByHost} OR EXISTS ({HostLockSql.UserIs}o.id)
+                OR {IsContainedByHost} OR EXISTS ({HostLockSql.UserIs}o.id)
                 OR EXISTS (SELECT 1 FROM account_sending s WHERE s.account = o.id)
                 OR EXISTS (SELECT 1 FROM complaint_hold h WHERE h.account = o.id AND h.is_held = 1) THEN 1 ELSE 0 END
         FROM account o
@@ -34,7 +34,7 @@ internal static class InheritedTerms
         $"""
         UPDATE account SET (plan, host_switches_off, contained) = (
             SELECT coalesce(account.plan, o.plan), account.host_switches_off | o.host_switches_off,
-                CASE WHEN o.contained = {ContainedByHost} THEN o.contained ELSE account.contained END
+                CASE WHEN {IsContainedByHost} THEN o.contained ELSE account.contained END
             FROM account o WHERE o.id = $2)
         WHERE id = $1
         """,

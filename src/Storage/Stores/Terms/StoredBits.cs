@@ -32,3 +32,17 @@ internal static class PartyBits
     public const string Provider = "8";
     public const string Unrecorded = "16";
 }
+
+/// <summary>Values of <see cref="ContainedBy"/>, for queries.</summary>
+internal static class ContainedByValues
+{
+    public const string Host = "2";
+}
+
+/// <summary>Values of <see cref="MoveState"/>, for queries.</summary>
+internal static class MoveStateValues
+{
+    public const string Moving = "1";
+    public const string Held = "2";
+    public const string Away = "4";
+}

@@ -12,6 +12,8 @@ public sealed class StoredBitsTests
     [InlineData(typeof(SwitchBits), typeof(UserSwitches))]
     [InlineData(typeof(StateBits), typeof(AccountState))]
     [InlineData(typeof(PartyBits), typeof(Party))]
+    [InlineData(typeof(ContainedByValues), typeof(ContainedBy))]
+    [InlineData(typeof(MoveStateValues), typeof(MoveState))]
     public void Each_number_for_SQL_equals_the_constant_of_the_same_name(Type forSql, Type original)
     {
         FieldInfo[] fields = forSql.GetFields();
