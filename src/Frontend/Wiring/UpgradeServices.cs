@@ -2,11 +2,10 @@ using System.Diagnostics.Metrics;
 using MailCluster.Actors.Cluster;
 using MailCluster.Admin.Maintenance.Upgrades;
 using MailCluster.Frontend.Options;
-using MailCluster.Frontend.Wiring;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Upgrades;
 
-namespace MailCluster.Frontend.Upgrades;
+namespace MailCluster.Frontend.Wiring;
 
 /// <summary>Registers the gate of the upgrade, with its metric and its job.</summary>
 internal static class UpgradeServices
