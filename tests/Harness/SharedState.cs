@@ -30,13 +30,16 @@ public sealed class SharedState : IDisposable
     private static IEnumerable<SharedState> OfCurrentTest =>
         Watched.Keys.Where(state => state._collection == TestContext.Current.TestCollection?.UniqueID);
 
+    /// <summary>Takes the present state as the one that tests must leave, unless that is known already.</summary>
+    public async Task RememberAsync() => _expected ??= await _describe();
+
     public void Dispose() => Watched.TryRemove(this, out _);
 
     internal static async ValueTask BeginTestAsync()
     {
         foreach (var state in OfCurrentTest)
         {
-            state._expected ??= await state._describe();
+            await state.RememberAsync();
         }
     }
 

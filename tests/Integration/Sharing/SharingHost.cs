@@ -89,7 +89,7 @@ public sealed class SharingNode : SharingHost
 
 public sealed class SharingCluster : SharingHost
 {
-    private readonly Lazy<NodeCluster> _cluster = new(() => NodeCluster.Start(2, Users, ImapNode.Configure));
+    private readonly Lazy<NodeCluster> _cluster = new(() => NodeCluster.Start(2, Users, Configure));
 
     internal override Node OwnersNode => _cluster.Value[1];
 
@@ -103,5 +103,11 @@ public sealed class SharingCluster : SharingHost
         }
 
         base.Dispose(disposing);
+    }
+
+    private static void Configure(NodeSettings settings)
+    {
+        settings.IsOfFixture = true;
+        ImapNode.Configure(settings);
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Xunit;
 
 namespace MailCluster.Integration.Support;
 
@@ -19,6 +20,11 @@ internal sealed class FixtureState : IDisposable
         _tokenFile = (string?)settings.Root["Http"]?["AdminTokenFile"]
             ?? Path.Combine(settings.Workplace.DataDirectory, "admin.token");
         _watch = new(DescribeAsync);
+        if (TestContext.Current.Test is not null)
+        {
+            // The test that has started the node must not leave a change either.
+            _watch.RememberAsync().GetAwaiter().GetResult();
+        }
     }
 
     /// <summary>

@@ -77,7 +77,7 @@ internal sealed partial class Node : IDisposable
             MigratedStore.Prepare(settings.Workplace.DataDirectory, TimeProvider.System.GetUtcNow());
         }
 
-        bool isOfFixture = TestContext.Current.Test is null;
+        bool isOfFixture = settings.IsOfFixture || TestContext.Current.Test is null;
         if (isOfFixture)
         {
             FixtureState.LiftSharedLimits(settings);

@@ -84,6 +84,12 @@ internal sealed class NodeSettings
     /// <summary>Starts a new process, for a test of its start, its exit or its memory.</summary>
     public bool HasOwnProcess { get; set; }
 
+    /// <summary>
+    /// Marks a node that several tests use, although it starts during the first of them. A node that starts outside
+    /// any test needs no mark. See <see cref="FixtureState"/>.
+    /// </summary>
+    public bool IsOfFixture { get; set; }
+
     /// <summary>Whether a process that has run other nodes can be reused. See <see cref="NodeProcess"/>.</summary>
     public bool MayShareProcess => !HasOwnProcess && Program == Programs.MailCluster && Command is null
         && WhileStarting is null && (Wrapper is [] || NodeNetwork.IsLasting(Wrapper))

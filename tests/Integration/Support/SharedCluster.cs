@@ -48,6 +48,7 @@ public sealed class SharedCluster : ICollectionFixture<SharedCluster>, IDisposab
         CalendarClients.MakeCertificate(Files);
         return NodeCluster.Start(Nodes, Users, isLoopback: true, configure: settings =>
         {
+            settings.IsOfFixture = true;
             ImapNode.Configure(settings);
             CalendarClients.Configure(settings, Files);
             settings.Root["Jmap"] = new JsonObject { ["Enabled"] = true };
