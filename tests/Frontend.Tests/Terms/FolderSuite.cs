@@ -85,6 +85,23 @@ public abstract class FolderSuite(ManagedNode node)
     }
 
     [Fact]
+    public async Task Changing_the_expiry_of_Junk_keeps_a_simultaneous_change_for_Trash()
+    {
+        var d = await node.AddTenantAsync();
+        for (var days = 1; days <= 20; days++)
+        {
+            await node.OkAsync($"tenant expiry {d} --trash 30");
+
+            await Task.WhenAll(
+                node.OkAsync($"tenant expiry {d} --trash none"), node.OkAsync($"tenant expiry {d} --junk {days}"));
+
+            var shown = await node.OkAsync($"tenant expiry {d}");
+            Assert.Contains("Trash: messages are kept", shown, StringComparison.Ordinal);
+            Assert.Contains($"Junk: messages are removed after {days} day", shown, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
     public async Task Expiry_empties_a_large_folder_behind_many_domains_and_users()
     {
         var d = await node.AddTenantAsync();

@@ -39,22 +39,29 @@ internal sealed class ExpiryOperations(CallerDirectory lookup, FolderExpiryStore
         Caller caller, string name, ExpiryChange change, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ChangeTenant, name, cancellationToken).RunAsync(async tenant =>
         {
-            var old = await store.ReadAsync(tenant.Id, cancellationToken);
-            var (trash, junk) = old;
+            int? trash = null;
             if (change.Trash is not null && !TryParseDays(change.Trash, out trash))
             {
                 return InvalidExpiry("Trash");
             }
 
+            int? junk = null;
             if (change.Junk is not null && !TryParseDays(change.Junk, out junk))
             {
                 return InvalidExpiry("Junk");
             }
 
-            using var audit = caller.Audit("tenant.expiry", tenant.Id, tenant.Name)
-                .Set("trashDays", old.Trash, trash).Set("junkDays", old.Junk, junk);
-            await store.SetAsync(tenant.Id, new(trash, junk), cancellationToken);
+            using var audit = caller.Audit("tenant.expiry", tenant.Id, tenant.Name);
+            await store.SetAsync(tenant.Id, ApplyAndRecord, cancellationToken);
             return null;
+
+            FolderExpiryDays ApplyAndRecord(FolderExpiryDays old)
+            {
+                var trashDays = change.Trash is null ? old.Trash : trash;
+                var junkDays = change.Junk is null ? old.Junk : junk;
+                audit.Set("trashDays", old.Trash, trashDays).Set("junkDays", old.Junk, junkDays);
+                return new(trashDays, junkDays);
+            }
         });
 
     private static Refusal InvalidExpiry(string folder) => Refusal.Invalid($"The expiry of {folder}", $"Use {Forms}.");

@@ -165,7 +165,8 @@ internal sealed class FirstAccount(MailClusterOptions options, ServiceAccount? o
         if (request.ExpiryDays is { } days
             && await directory.FindDomainAsync(request.Domain, CancellationToken.None) is { } created)
         {
-            await new FolderExpiryStore(store.Engine).SetAsync(created.Tenant, new(days, days), CancellationToken.None);
+            var expiry = new FolderExpiryStore(store.Engine);
+            await expiry.SetAsync(created.Tenant, _ => new(days, days), CancellationToken.None);
         }
 
         // The keys sign at once. Until their records are published, receivers treat the mail as unsigned (RFC 6376

@@ -40,26 +40,28 @@ internal sealed class FolderExpiryStore(ISqlEngine engine) : IFolderExpirySearch
         "SELECT number, octets FROM message WHERE mailbox = $1 AND folder = $2 AND removed IS NULL "
         + "ORDER BY uid LIMIT $3";
 
+    private const string Upsert = """
+        INSERT INTO tenant_expiry (tenant, trash_days, junk_days)
+        SELECT id, nullif($2, 0), nullif($3, 0) FROM tenant WHERE id = $1
+        ON CONFLICT (tenant) DO UPDATE SET trash_days = excluded.trash_days, junk_days = excluded.junk_days
+        """;
+
     private const string Trash = "\\trash";
     private const string Junk = "\\junk";
 
-    public async ValueTask<FolderExpiryDays> ReadAsync(TenantId tenant, CancellationToken cancellationToken) =>
-        await engine.ReadAsync(
-            session => session.FindAsync(
-                "SELECT trash_days, junk_days FROM tenant_expiry WHERE tenant = $1", static row => Days(row, 0),
-                tenant.Value),
-            cancellationToken).ConfigureAwait(false) ?? FolderExpiryDays.Off;
+    public ValueTask<FolderExpiryDays> ReadAsync(TenantId tenant, CancellationToken cancellationToken) =>
+        engine.ReadAsync(session => ReadAsync(session, tenant), cancellationToken);
 
-    public Task SetAsync(TenantId tenant, FolderExpiryDays days, CancellationToken cancellationToken) =>
+    /// <param name="change">Runs inside the transaction, so it sees a time that another caller has just set.</param>
+    public Task SetAsync(
+        TenantId tenant, Func<FolderExpiryDays, FolderExpiryDays> change, CancellationToken cancellationToken) =>
         engine.ChangeAsync(
             DirectoryScope.Of(tenant),
-            session => days == FolderExpiryDays.Off
-                ? session.RunAsync("DELETE FROM tenant_expiry WHERE tenant = $1", tenant.Value)
-                : session.RunAsync(
-                    "INSERT INTO tenant_expiry (tenant, trash_days, junk_days) SELECT id, nullif($2, 0), nullif($3, 0) "
-                    + "FROM tenant WHERE id = $1 ON CONFLICT (tenant) DO UPDATE "
-                    + "SET trash_days = excluded.trash_days, junk_days = excluded.junk_days",
-                    tenant.Value, days.Trash ?? 0, days.Junk ?? 0),
+            async session =>
+            {
+                var old = await ReadAsync(session, tenant).ConfigureAwait(false);
+                return await WriteAsync(session, tenant, change(old)).ConfigureAwait(false);
+            },
             static _ => default, cancellationToken);
 
     public ValueTask<ExpiryPage> FindAsync(string position, DateTimeOffset now, CancellationToken cancellationToken) =>
@@ -67,6 +69,24 @@ internal sealed class FolderExpiryStore(ISqlEngine engine) : IFolderExpirySearch
             session => position.Split(' ', 3) is [var tenant, var domain, var after]
                 ? FindAsync(session, Id(tenant), Id(domain), after, now) : FindAsync(session, 0, 0, "", now),
             cancellationToken);
+
+    private static async ValueTask<FolderExpiryDays> ReadAsync(ISqlSession session, TenantId tenant)
+    {
+        var days = await session.FindAsync(
+            "SELECT trash_days, junk_days FROM tenant_expiry WHERE tenant = $1", static row => Days(row, 0),
+            tenant.Value).ConfigureAwait(false);
+        return days ?? FolderExpiryDays.Off;
+    }
+
+    private static ValueTask<int> WriteAsync(ISqlSession session, TenantId tenant, FolderExpiryDays days)
+    {
+        if (days == FolderExpiryDays.Off)
+        {
+            return session.RunAsync("DELETE FROM tenant_expiry WHERE tenant = $1", tenant.Value);
+        }
+
+        return session.RunAsync(Upsert, tenant.Value, days.Trash ?? 0, days.Junk ?? 0);
+    }
 
     private static long Id(string text) => long.Parse(text, CultureInfo.InvariantCulture);
 
