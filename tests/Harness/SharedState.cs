@@ -17,7 +17,9 @@ public sealed class SharedState : IDisposable
     private readonly Func<Task<string[]>> _describe;
     private string[]? _expected;
 
-    /// <param name="describe">Returns the state as lines. It is first called just before the next test.</param>
+    /// <param name="describe">
+    /// Returns the state as lines. It is first called before the next test, or by <see cref="RememberAsync"/>.
+    /// </param>
     public SharedState(Func<Task<string[]>> describe)
     {
         _describe = describe;

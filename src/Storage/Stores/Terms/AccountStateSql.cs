@@ -4,9 +4,9 @@ namespace MailCluster.Storage.Stores.Terms;
 
 /// <summary>The conditions that an account is suspended or active.</summary>
 /// <remarks>
-/// Three narrower conditions differ from <see cref="IsActive"/> on purpose. The released filter "active" of the list
-/// of users means only "not suspended". The tenant's address book leaves out only users who are suspended themselves,
-/// because the others still receive mail. IdentitySql.IsLocked also covers a mailbox that has become shared.
+/// Three conditions look like <see cref="IsActive"/>, but answer other questions. The released filter "active" of the
+/// list of users means only "not suspended". The tenant's address book leaves out users who are suspended themselves.
+/// IdentitySql.IsLocked tells whether the state of a user stops that person's administrator login.
 /// </remarks>
 internal static class AccountStateSql
 {
