@@ -22,6 +22,14 @@ internal sealed class ShareImport(
 
     private readonly string _path = $"users/{AdminClient.Escape(report.Mailbox)}/shares";
 
+    public static string KeyOf(string source, int folder, string grantee) =>
+        SourceKey.Of(Kind, Invariant($"{source}\n{folder}\n{grantee}"));
+
+    /// <summary>Returns the grants as the last pass found them, by <see cref="KeyOf"/>.</summary>
+    public static Dictionary<string, AccessRights> ReadMarks(IEnumerable<MarkView> marks) => marks
+        .Where(static mark => mark.Key.StartsWith($"{Kind}.", StringComparison.Ordinal))
+        .ToDictionary(static mark => mark.Key, static mark => Parse(mark.Note?.Split(' ').ElementAtOrDefault(1)));
+
     /// <summary>Performs a dry run without a node.</summary>
     public static async Task CountAsync(
         IEnumerable<ListedFolder> folders, ImportReport report, CancellationToken cancellationToken)
@@ -37,8 +45,7 @@ internal sealed class ShareImport(
     public async Task RunAsync(
         IEnumerable<ListedFolder> folders, IEnumerable<MarkView> marks, CancellationToken cancellationToken)
     {
-        var last = marks.Where(static mark => mark.Key.StartsWith($"{Kind}.", StringComparison.Ordinal))
-            .ToDictionary(static mark => mark.Key, static mark => Parse(mark.Note?.Split(' ').ElementAtOrDefault(1)));
+        var last = ReadMarks(marks);
         ILookup<string, ShareView>? shares = null;
         foreach (var same in folders.Where(static folder => folder.Target is not null)
             .GroupBy(static folder => folder.Target!.Number))
@@ -56,8 +63,7 @@ internal sealed class ShareImport(
             List<ChangedMark> changed = [];
             foreach (var grantee in wanted.Keys.Union(held.Keys))
             {
-                var keys = formerSources.Append(source)
-                    .Select(each => SourceKey.Of(Kind, Invariant($"{each}\n{same.Key}\n{grantee}"))).ToList();
+                var keys = formerSources.Append(source).Select(each => KeyOf(each, same.Key, grantee)).ToList();
                 var (key, lastKey) = (keys[^1], keys.Find(last.ContainsKey) ?? keys[^1]);
                 var (before, now) = (last.GetValueOrDefault(lastKey), wanted.GetValueOrDefault(grantee));
                 var here = held.GetValueOrDefault(grantee);

@@ -43,7 +43,7 @@ internal sealed class MoveVerifyCommand(Terminal terminal, AdminTarget target)
             await Parallel.ForAsync(0, users.Count, parallel, async (index, cancel) =>
             {
                 var (address, state) = (users[index].Address, users[index].Move ?? MoveNames.None);
-                var report = await VerifyAsync(verifier, address, mirrors, state == MoveNames.Finished, cancel);
+                var report = await VerifyAsync(verifier, address, mirrors, state, cancel);
                 mailboxes[index] = new(address, state, report);
                 await _progress.WriteLineAsync(
                     Invariant($"[{Interlocked.Increment(ref done)}/{users.Count}] {address}: ")
@@ -53,23 +53,24 @@ internal sealed class MoveVerifyCommand(Terminal terminal, AdminTarget target)
             json.PrintOr(arguments, result, MoveReportJson.Default.VerifiedMove, () => Print(result));
             if (result.Unexplained > 0)
             {
+                var remedies = mailboxes.Select(static each => each.Verification).Prepend(ofUsers)
+                    .SelectMany(static report => report.Remedies).Distinct();
                 throw new CommandException(
                     ExitCode.Refused,
-                    Invariant($"Unexplained differences: {result.Unexplained:N0}. ")
-                    + "If the source has changed since the last pass, repeat \"move run\" first.");
+                    Invariant($"Unexplained differences: {result.Unexplained:N0}. {string.Join(' ', remedies)}"));
             }
         });
     }
 
     /// <summary>The cache is only written, so that this command always reads every message.</summary>
     private async Task<VerificationReport> VerifyAsync(
-        MoveVerifier verifier, string address, bool mirrors, bool isFinished, CancellationToken cancellationToken)
+        MoveVerifier verifier, string address, bool mirrors, string state, CancellationToken cancellationToken)
     {
         try
         {
             var verification = verifier.Of(address);
-            var report = await verification.RunAsync(mirrors, isFinished, followsPass: false, cancellationToken);
-            if (!isFinished && verification.Cache.Save() is { } problem)
+            var report = await verification.RunAsync(mirrors, state, followsPass: false, cancellationToken);
+            if (state != MoveNames.Finished && verification.Cache.Save() is { } problem)
             {
                 await _progress.WriteLineAsync($"Warning: --cache cannot be written: {problem}");
             }

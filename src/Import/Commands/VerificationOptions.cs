@@ -2,6 +2,7 @@ using System.CommandLine;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Migration.Moves;
 using MailCluster.Frontend.Admin;
+using MailCluster.Import.Acls;
 using MailCluster.Import.Passes;
 using MailCluster.Import.Verification;
 
@@ -37,12 +38,15 @@ internal sealed class VerificationOptions
 /// <summary>Starts the comparisons of one command.</summary>
 internal sealed class MoveVerifier(AdminClient client, OldServer old, string cache, bool withContent)
 {
-    public MailboxVerification Of(string address) =>
-        new(client, old.Verified, address, new(cache, $"{address} {old.Name}"), withContent, TimeProvider.System)
+    public MailboxVerification Of(string address)
+    {
+        var node = new PassClient(client, TimeProvider.System, address);
+        return new(client, old.Verified, address, new(cache, $"{address} {old.Name}"), withContent, TimeProvider.System)
         {
-            FindCorrectionRefusal = async cancel =>
-                (await new PassClient(client, TimeProvider.System, address).ListFoldersAsync(cancel)).CorrectionRefusal,
+            FindCorrectionRefusal = async cancel => (await node.ListFoldersAsync(cancel)).CorrectionRefusal,
+            OpenCarriedRights = () => new CarriedRights(node).FindAsync,
         };
+    }
 
     /// <param name="users">The selected users, including those who have finished their move.</param>
     public async Task<VerificationReport> CompareUsersAsync(

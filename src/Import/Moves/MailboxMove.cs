@@ -114,7 +114,7 @@ internal sealed class MailboxMove(
                 await source.ImportRestAsync(report, cancellationToken);
                 verification.Cache.Load();
                 read = result.Verification = await verification.RunAsync(
-                    import.IsMirror, isFinished: false, followsPass: true, cancellationToken);
+                    import.IsMirror, MoveNames.Held, followsPass: true, cancellationToken);
             }
             else if (!isLast && !plan.IsDryRun && result.State != MoveNames.Finished)
             {

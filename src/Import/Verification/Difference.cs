@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace MailCluster.Import.Verification;
 
 /// <summary>Something that is not the same at the source of a move and here.</summary>
@@ -21,4 +23,8 @@ internal sealed record Difference(string Kind, string Item, string Name, string 
 
     /// <summary>Why this is no fault of the move. If null, the difference stops "move run --finish".</summary>
     public string? Explanation { get; init; }
+
+    /// <summary>What "move verify" advises if the difference is unexplained.</summary>
+    [JsonIgnore]
+    public string Remedy { get; init; } = "If the source has changed since the last pass, repeat \"move run\" first.";
 }

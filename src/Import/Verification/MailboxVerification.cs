@@ -1,4 +1,5 @@
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.Migration.Moves;
 
 namespace MailCluster.Import.Verification;
 
@@ -12,18 +13,23 @@ internal sealed class MailboxVerification(
     /// <summary>Asks the node for the <see cref="ComparisonRules.CorrectionRefusal"/>.</summary>
     public required Func<CancellationToken, Task<string?>> FindCorrectionRefusal { get; init; }
 
+    /// <summary>Is called for each comparison, because a pass may have run since the one before.</summary>
+    public required Func<CarriedRightsLookup> OpenCarriedRights { get; init; }
+
     /// <summary>The caller decides when it is loaded, saved and deleted.</summary>
     public DigestCache Cache => cache;
 
     /// <summary>Reads the messages that are not in the cache, so that a later comparison is quick.</summary>
     public Task<VerificationReport> PrepareAsync(CancellationToken cancel) => RunAsync(new(withContent), [], cancel);
 
+    /// <param name="state">The state of the user's move, as one of <see cref="MoveNames"/>.</param>
     /// <exception cref="SourceFault">The old mailbox as a whole cannot be read.</exception>
     public async Task<VerificationReport> RunAsync(
-        bool mirrors, bool isFinished, bool followsPass, CancellationToken cancel)
+        bool mirrors, string state, bool followsPass, CancellationToken cancel)
     {
-        var rules = new ComparisonRules(withContent, mirrors, isFinished)
+        var rules = new ComparisonRules(withContent, mirrors, IsFinished: state == MoveNames.Finished)
         {
+            IsArriving = state is MoveNames.Moving or MoveNames.Held,
             FollowsPass = followsPass,
             CorrectionRefusal = await FindCorrectionRefusal(cancel),
         };
@@ -84,8 +90,8 @@ internal sealed class MailboxVerification(
                 DigestAsync(there, theirs, isHere: false, cancel));
             var comparison = await CompareAsync(there, theirs, ours, rules, cancel);
             cache.Keep(theirs, ours);
-            var ofRights = await new RightsComparison(client, address, source.MailboxesByLogin, rules)
-                .FindAsync(comparison.Matching.Targets, cancel);
+            var rights = new RightsComparison(client, address, source.MailboxesByLogin, rules, OpenCarriedRights());
+            var ofRights = await rights.FindAsync(comparison.Matching.Targets, cancel);
             return new([.. ofSettings, .. ofRights, .. comparison.Find()])
             {
                 SourceMessages = theirs.Messages.Count(static each => !each.Folder.IsVirtual),

@@ -5,10 +5,23 @@ using MailCluster.Shared.Sharing;
 
 namespace MailCluster.Import.Verification;
 
+/// <summary>
+/// Returns a grant as each source had it when a pass last carried it over. It only tells which side has changed the
+/// grant. A difference is found without it.
+/// </summary>
+internal delegate Task<List<AccessRights>> CarriedRightsLookup(string folder, string grantee, CancellationToken cancel);
+
 /// <summary>Compares the access control lists of another server's folders with the shares here.</summary>
 internal sealed class RightsComparison(
-    AdminClient client, string address, IReadOnlyDictionary<string, string> mailboxesByLogin, ComparisonRules rules)
+    AdminClient client, string address, IReadOnlyDictionary<string, string> mailboxesByLogin, ComparisonRules rules,
+    CarriedRightsLookup findCarried)
 {
+    private const string GivenHere = "They were given here, which a pass does not undo.";
+    private const string ChangedHere = "They were changed here, which a pass does not undo.";
+
+    private const string UndoByHand = "No pass undoes a change of rights that was made here. "
+        + "Undo it with \"share add\" or \"share remove\", or make the same change at the source.";
+
     private HashSet<string>? _grantees;
 
     /// <param name="targets">The folders here, by the folders of the source.</param>
@@ -27,7 +40,8 @@ internal sealed class RightsComparison(
         List<Difference> found = [];
         foreach (var (folder, target) in targets.Where(static pair => pair.Key.Acl is not null))
         {
-            found.AddRange(await CompareAsync(folder, shares[target.Name], isMerged: sources[target] > 1, cancel));
+            var isMerged = sources[target] > 1;
+            found.AddRange(await CompareAsync(folder, target.Name, shares[target.Name], isMerged, cancel));
         }
 
         return found;
@@ -40,7 +54,7 @@ internal sealed class RightsComparison(
         entries.Aggregate(AccessRights.None, (sum, entry) => sum | rightsOf(entry));
 
     private async Task<List<Difference>> CompareAsync(
-        InventoryFolder folder, IEnumerable<ShareView> shares, bool isMerged, CancellationToken cancel)
+        InventoryFolder folder, string target, IEnumerable<ShareView> shares, bool isMerged, CancellationToken cancel)
     {
         var entries = folder.Acl!.Select(WithNameHere)
             .Where(entry => !entry.IsOwner && !entry.Name.Equals(address, StringComparison.OrdinalIgnoreCase))
@@ -65,7 +79,8 @@ internal sealed class RightsComparison(
             var certain = Sum(theirs[grantee], grant => grant.Rights & ~Sum(entries, each => each.MayTakeFrom(grant)));
             var isReduced = there.HasFlag(here) && here.HasFlag(certain);
             var exists = here != AccessRights.None || await ExistsAsync(grantee, cancel);
-            var isOnlyHere = !theirs.Contains(grantee) && (here & denied) == AccessRights.None;
+            var isDenied = (here & denied) != AccessRights.None;
+            var isOnlyHere = !theirs.Contains(grantee) && !isDenied;
             var mayStandIn = isOnlyHere && notImported.Exists(rights => rights.HasFlag(here));
             if (!exists || (isReduced && !theirs[grantee].Any(static grant => grant.IsUser)))
             {
@@ -73,7 +88,7 @@ internal sealed class RightsComparison(
             }
 
             var detail = $"They are ({RightsText.Format(there)}) at the source and ({RightsText.Format(here)}) here.";
-            found.Add(new(Difference.Different, "rights", $"{folder.Name}, {grantee}", detail)
+            var difference = new Difference(Difference.Different, "rights", $"{folder.Name}, {grantee}", detail)
             {
                 Explanation = exists switch
                 {
@@ -81,13 +96,39 @@ internal sealed class RightsComparison(
                     _ when isMerged && there.HasFlag(here) => "Several folders were put together.",
                     _ when isReduced => "Another entry may restrict them there.",
                     _ when mayStandIn => "An entry of the source may give them under another name, or by a group.",
-                    _ when isOnlyHere && rules.FollowsPass => "They were given here, which a pass does not undo.",
+                    _ when isOnlyHere && rules.FollowsPass => GivenHere,
                     _ => rules.ByUser,
                 },
-            });
+            };
+            if (difference.Explanation is null && await IsCarriedAsync(target, grantee, certain, there, cancel))
+            {
+                // Such entries may apply to the grantee, so the share may be meant to replace them.
+                var mayReplaceEntry = notImported.Count > 0 || theirs.Contains(Grantee.Anyone);
+                var explanation = isOnlyHere switch
+                {
+                    true when !mayReplaceEntry => GivenHere,
+                    false when rules.IsArriving && !isDenied => ChangedHere,
+                    _ => null,
+                };
+                difference = difference with { Explanation = explanation, Remedy = UndoByHand };
+            }
+
+            found.Add(difference);
         }
 
         return found;
+    }
+
+    /// <summary>
+    /// Returns true if the passes have carried over what the source grants now. Other rights here are then the result
+    /// of a change here.
+    /// </summary>
+    /// <param name="least">The rights that are left if other entries restrict the grant as far as they can.</param>
+    private async Task<bool> IsCarriedAsync(
+        string target, string grantee, AccessRights least, AccessRights most, CancellationToken cancel)
+    {
+        var carried = await findCarried(target, grantee, cancel);
+        return carried.DefaultIfEmpty(AccessRights.None).All(rights => rights.HasFlag(least) && most.HasFlag(rights));
     }
 
     private ListedRights WithNameHere(ListedRights entry)

@@ -15,6 +15,8 @@ internal sealed class VerificationReport
         Unexplained = differences.Count(static each => each.Explanation is null);
         Explained = differences.Count - Unexplained;
         Differences = [.. differences.OrderBy(static each => each.Explanation is not null).Take(NamedMax)];
+        var unexplained = differences.Where(static each => each.Explanation is null);
+        Remedies = [.. unexplained.Select(static each => each.Remedy).Distinct()];
     }
 
     public int SourceMessages { get; init; }
@@ -30,6 +32,10 @@ internal sealed class VerificationReport
 
     /// <summary>The unexplained differences come first.</summary>
     public IReadOnlyList<Difference> Differences { get; }
+
+    /// <summary>The advice for the unexplained differences, also for those that are only counted.</summary>
+    [JsonIgnore]
+    public IReadOnlyList<string> Remedies { get; }
 
     /// <summary>The sizes of the source's folders, by their name and number of messages.</summary>
     [JsonIgnore]

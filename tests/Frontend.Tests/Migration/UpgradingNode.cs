@@ -18,6 +18,9 @@ internal sealed class UpgradingNode(RunningNode node, WebApplication app) : IAsy
 
     private readonly HttpClient _api = node.Client();
 
+    /// <summary>Also refuses new shares, so that a pass cannot import access rights.</summary>
+    public bool RefusesShares { get; set; }
+
     public static async Task<UpgradingNode> StartAsync(RunningNode node)
     {
         var builder = WebApplication.CreateEmptyBuilder(new());
@@ -41,7 +44,8 @@ internal sealed class UpgradingNode(RunningNode node, WebApplication app) : IAsy
     private async Task ForwardAsync(HttpContext context)
     {
         var path = context.Request.Path.ToUriComponent();
-        if (path.EndsWith("/pass/corrections", StringComparison.Ordinal))
+        var addsShare = context.Request.Method == "POST" && path.EndsWith("/shares", StringComparison.Ordinal);
+        if (path.EndsWith("/pass/corrections", StringComparison.Ordinal) || (addsShare && RefusesShares))
         {
             context.Response.StatusCode = StatusCodes.Status409Conflict;
             return;

@@ -446,6 +446,93 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
         TenantMove.Has("They were given here", (await FinishAsync()).ToString());
     }
 
+    [Theory]
+    [InlineData("user=bob lr\n", "remove", "")]
+    [InlineData("user=bob lr\n", "add", "--rights lrw")]
+    [InlineData("user=bob lrw\n", "add", "--rights lr")]
+    [InlineData("user=bob lr\n-anyone r\n", "add", "--rights lrw")]
+    public async Task An_imported_share_that_was_changed_here_stops_neither_the_verification_nor_the_last_pass(
+        string acl, string verb, string options)
+    {
+        Write("dovecot-acl", acl);
+        await HoldAndRunAsync();
+        await node.OkAsync($"share {verb} {Ann} bob@{_domain} --folder INBOX {options}".TrimEnd());
+        var shares = await node.OkAsync($"share list {Ann}");
+
+        var found = await VerifyAsync();
+        TenantMove.Has("They were changed here", (await FinishAsync()).ToString());
+
+        Assert.Empty(found);
+        Assert.Equal(shares, await node.OkAsync($"share list {Ann}"));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("owner lrwa\n")]
+    [InlineData("user=carl lr\n")]
+    public async Task A_share_that_was_given_here_does_not_fail_the_verification(string acl)
+    {
+        await node.OkAsync($"user add carl@{_domain}");
+        Write("dovecot-acl", acl);
+        await HoldAndRunAsync();
+
+        await node.OkAsync($"share add {Ann} bob@{_domain} --folder INBOX");
+
+        Assert.Empty(await VerifyAsync());
+        await node.OkAsync($"move cancel {Ann}");
+        Assert.Empty(await VerifyAsync());
+    }
+
+    [Theory]
+    [InlineData("", "user=bob lr\n")]
+    [InlineData("user=bob lr\n", "user=bob lrw\n")]
+    [InlineData("user=bob lr\n", "")]
+    public async Task Rights_that_changed_at_the_source_are_reported_also_against_a_copy_of_it(
+        string before, string after)
+    {
+        Write("dovecot-acl", before);
+        await HoldAndRunAsync();
+        Write("dovecot-acl", after);
+        Directory.Move(_all, $"{_all}.copy");
+
+        var run = await node.RunAsync($"move verify {Ann} --maildir {_all}.copy/%n/Maildir --cache {_cache}");
+
+        TenantMove.Has($"different: rights INBOX, bob@{_domain}", run.Output);
+        TenantMove.Has("Unexplained differences: 1. If the source has changed", run.Error);
+    }
+
+    [Fact]
+    public async Task A_right_that_the_node_refused_to_import_stops_the_last_pass()
+    {
+        Write("dovecot-acl", "user=bob lr\n");
+        await node.OkAsync($"move hold {Ann} --force");
+        await using var refusing = await UpgradingNode.StartAsync(node.Running);
+        refusing.RefusesShares = true;
+
+        var run = await refusing.RunAsync($"move run {Ann} {Source} --finish");
+
+        Assert.Equal(1, run.Code);
+        TenantMove.Has($"different: rights INBOX, bob@{_domain}", run.Output);
+    }
+
+    [Theory]
+    [InlineData("-user=bob r\n")]
+    [InlineData("user=bob lrw\n-user=bob w\n")]
+    public async Task A_right_that_was_given_here_and_that_the_source_denies_is_reported_with_its_remedy(string acl)
+    {
+        Write("dovecot-acl", acl);
+        await HoldAndRunAsync();
+        await node.OkAsync($"share add {Ann} bob@{_domain} --folder INBOX --rights lrw");
+
+        await node.RefusedAsync("Unexplained differences: 1.", $"move run {Ann} {Source} --finish");
+        var run = await node.RunAsync($"move verify {Ann} {Source}");
+
+        TenantMove.Has("\"share remove\"", run.Error);
+        Assert.DoesNotContain("move run", run.Error, StringComparison.Ordinal);
+        await node.OkAsync($"share remove {Ann} bob@{_domain} --folder INBOX");
+        Assert.Empty(await VerifyAsync());
+    }
+
     [Fact]
     public async Task A_special_use_that_the_source_declares_later_is_reported_and_corrected()
     {
