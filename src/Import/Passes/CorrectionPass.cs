@@ -1,4 +1,5 @@
 using MailCluster.Admin.Migration.ImportPasses;
+using MailCluster.Admin.Migration.Moves;
 using MailCluster.Shared.Mailboxes.Folders;
 using static System.FormattableString;
 
@@ -11,8 +12,6 @@ namespace MailCluster.Import.Passes;
 internal sealed class CorrectionPass(
     PassClient node, ImportReport report, PassHistory history, PassFolders here, CancellationToken cancellationToken)
 {
-    private const long SecondsPerDay = 24 * 60 * 60;
-
     public async Task RunAsync(List<ListedFolder> listed)
     {
         if (!here.IsArriving)
@@ -26,9 +25,10 @@ internal sealed class CorrectionPass(
         }
 
         var folders = listed.FindAll(static folder => folder is { Target: not null, IsWhole: true });
+        var copies = FindCopiedTimes(folders);
         foreach (var folder in folders)
         {
-            await CorrectMessagesAsync(folder);
+            await CorrectMessagesAsync(folder, copies);
         }
 
         foreach (var use in SpecialUses.All)
@@ -43,10 +43,8 @@ internal sealed class CorrectionPass(
         }
     }
 
-    /// <summary>"cp -r" gives a file a new time. Its name still shows that the date here is the right one.</summary>
-    private static bool HasTimeOfCopy(SourceMessage message, DateTimeOffset arrived) => message.NamedTime > 0
-        && arrived.ToUnixTimeSeconds() <= message.NamedTime + SecondsPerDay
-        && message.Origin.InternalDate.ToUnixTimeSeconds() > message.NamedTime + SecondsPerDay;
+    private static MessageTimes TimesOf(SourceMessage message, MarkedMessage stored) => new(
+        message.Origin.InternalDate.ToUnixTimeSeconds(), message.NamedTime, stored.Arrived!.Value.ToUnixTimeSeconds());
 
     private static string UniqueIdOf(MarkedMessage message) => message.UniqueId ?? Invariant($"{message.Number}");
 
@@ -54,13 +52,27 @@ internal sealed class CorrectionPass(
     private static bool MayReplaceId(SourceMessage message, MarkedMessage stored, string wanted) =>
         !message.AssumesUniqueId || stored.UniqueId is null || UniqueIdFormat.HasDefaultForm(stored.UniqueId, wanted);
 
-    private async Task CorrectMessagesAsync(ListedFolder folder)
+    private List<(SourceMessage Message, MarkedMessage Stored)> PairsOf(ListedFolder folder) =>
+    [
+        .. from message in folder.Messages
+        let stored = history.Find(message)?.Here
+        where stored?.Arrived is not null && stored.Folder == folder.Target!.Number
+        select (message, stored),
+    ];
+
+    private CopiedTimes FindCopiedTimes(List<ListedFolder> folders)
     {
-        var pairs = (
-            from message in folder.Messages
-            let stored = history.Find(message)?.Here
-            where stored?.Arrived is not null && stored.Folder == folder.Target!.Number
-            select (Message: message, Stored: stored)).ToList();
+        var maildirs = folders.FindAll(static folder => folder.Source is MaildirSource);
+        var files = maildirs.SelectMany(static folder => folder.Messages).Where(static each => !each.LacksDate);
+        var pairs = maildirs.SelectMany(PairsOf).Where(static pair => !pair.Message.LacksDate);
+        return new(
+            files.Select(static each => each.Origin.InternalDate.ToUnixTimeSeconds()),
+            pairs.Select(static pair => TimesOf(pair.Message, pair.Stored)));
+    }
+
+    private async Task CorrectMessagesAsync(ListedFolder folder, CopiedTimes copies)
+    {
+        var pairs = PairsOf(folder);
         var ids = await FindUniqueIdsAsync(folder, pairs.ConvertAll(each => (each.Message, UniqueIdOf(each.Stored))));
         List<CorrectedMessage> corrections = [];
         var copied = 0;
@@ -68,7 +80,7 @@ internal sealed class CorrectionPass(
         {
             var arrived = stored.Arrived!.Value;
             var date = message.Origin.InternalDate;
-            if (HasTimeOfCopy(message, arrived))
+            if (copies.HasTimeOfCopy(TimesOf(message, stored)))
             {
                 copied++;
             }

@@ -1,3 +1,4 @@
+using MailCluster.Admin.Migration.Moves;
 using MailCluster.Shared.Mailboxes.Folders;
 using static System.FormattableString;
 
@@ -10,8 +11,6 @@ namespace MailCluster.Import.Verification;
 internal sealed class AttributeComparison(
     Inventory source, Inventory here, MessageMatching matching, ComparisonRules rules)
 {
-    private const long SecondsPerDay = 24 * 60 * 60;
-
     private string? KnownToClients =>
         here.HasLoggedIn || rules.IsFinished ? "The mailbox has been in use here, so its ids must stay." : null;
 
@@ -33,13 +32,17 @@ internal sealed class AttributeComparison(
     private static bool HasOtherDate(MessagePair pair) =>
         pair is { Source.Date: { } theirs, Here.Date: { } ours } && Math.Max(theirs, 0) != Math.Max(ours, 0);
 
-    /// <summary>"cp -r" gives a file a new time. Its name still fits the date here.</summary>
-    private static bool HasTimeOfCopy(MessagePair pair) => pair.Source.NamedTime is > 0 and var named
-        && pair.Source.Date - named > SecondsPerDay && pair.Here.Date - named <= SecondsPerDay;
+    private static MessageTimes TimesOf(MessagePair pair) =>
+        new(pair.Source.Date!.Value, pair.Source.NamedTime, pair.Here.Date!.Value);
+
+    private static bool IsFile(InventoryMessage message) => message is { File: not null, Date: not null };
 
     private IEnumerable<Difference> OfDates(List<MessagePair> pairs)
     {
-        var byCopied = pairs.Where(HasOtherDate).ToLookup(HasTimeOfCopy);
+        var differing = pairs.FindAll(HasOtherDate);
+        var files = source.Messages.Where(IsFile).Select(static each => each.Date!.Value);
+        var copies = new CopiedTimes(files, differing.Select(TimesOf));
+        var byCopied = differing.ToLookup(pair => IsFile(pair.Source) && copies.HasTimeOfCopy(TimesOf(pair)));
         foreach (var (theirs, ours) in byCopied[false])
         {
             yield return Different(
@@ -51,7 +54,7 @@ internal sealed class AttributeComparison(
             var detail = Invariant($"{count} are earlier here.");
             yield return new(Difference.Different, "arrival dates", folder.Name, detail)
             {
-                Explanation = "The files seem to have been copied without their times. Their names fit the dates here.",
+                Explanation = "The files seem to have been copied without their times.",
             };
         }
     }

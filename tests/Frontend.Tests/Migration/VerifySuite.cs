@@ -16,6 +16,9 @@ public sealed class PostgresVerifyTests(PostgresNode node) : VerifySuite(node);
 /// <summary>Moves a Maildir, plants differences on either side, and requires that exactly those are reported.</summary>
 public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
 {
+    /// <summary>The time that <see cref="Write"/> gives to each file, which is 1735689600.</summary>
+    private static readonly DateTime Delivered = DateTime.UnixEpoch.AddYears(55);
+
     private readonly string _all = node.NewPath();
     private readonly string _cache = node.NewPath();
     private string _domain = "";
@@ -249,6 +252,66 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
         TenantMove.Has("copied without their times", (await FinishAsync()).ToString());
 
         Assert.All(await node.DescribeAsync(Ann), static line => TenantMove.Has(" 1735689600 ", line));
+    }
+
+    [Theory]
+    [InlineData("1735689600.old", 3600)]
+    [InlineData("1735689600.old", 5)]
+    [InlineData("unnamed", 3600)]
+    [InlineData("unnamed", 40_000_000)]
+    public async Task A_Maildir_that_was_copied_as_a_whole_neither_fails_nor_replaces_the_true_dates(
+        string name, int secondsLater)
+    {
+        Write($"cur/{name}:2,", Text("recent"));
+        await HoldAndRunAsync();
+        SetAllTimes(Delivered.AddSeconds(secondsLater), TimeSpan.FromSeconds(1));
+
+        var found = await VerifyAsync();
+        var pass = await node.OkAsync($"move run {Ann} {Source}");
+        await FinishAsync();
+
+        Assert.All(await node.DescribeAsync(Ann), static line => TenantMove.Has(" 1735689600 ", line));
+        Assert.Empty(found);
+        TenantMove.Has("copied without their times", pass);
+    }
+
+    [Theory]
+    [InlineData(56, 1)]
+    [InlineData(10, 3600)]
+    public async Task Dates_from_a_copy_whose_files_have_one_time_are_reported_and_corrected(
+        int yearOfCopy, int secondsApart)
+    {
+        SetAllTimes(DateTime.UnixEpoch.AddYears(yearOfCopy), TimeSpan.Zero);
+        await HoldAndRunAsync();
+        SetAllTimes(Delivered, TimeSpan.FromSeconds(secondsApart));
+
+        Assert.Equal(7, (await VerifyAsync()).Length);
+        await FinishAsync();
+
+        Assert.All(await node.DescribeAsync(Ann), static line => TenantMove.Has(" 1735", line));
+    }
+
+    [Fact]
+    public async Task A_later_time_of_one_file_is_reported_while_the_others_keep_theirs()
+    {
+        Write("cur/1735689600.old:2,", Text("recent"));
+        await HoldAndRunAsync();
+        File.SetLastWriteTimeUtc($"{Root}/cur/1735689600.old:2,", Delivered.AddHours(1));
+
+        Assert.Equal(["different arrival date INBOX, cur/1735689600.old:2,"], await VerifyAsync());
+    }
+
+    [Fact]
+    public async Task A_time_that_the_name_of_the_file_confirms_is_reported_and_corrected_also_in_a_copy()
+    {
+        Write("cur/1735693200.old:2,", Text("recent"));
+        await HoldAndRunAsync();
+        SetAllTimes(Delivered.AddHours(1), TimeSpan.Zero);
+
+        Assert.Equal(["different arrival date INBOX, cur/1735693200.old:2,"], await VerifyAsync());
+        await FinishAsync();
+
+        Assert.Single(await node.DescribeAsync(Ann), line => line.Contains(" 1735693200 ", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -583,6 +646,15 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
         Directory.CreateDirectory(Path.GetDirectoryName($"{Root}/{name}")!);
         File.WriteAllText($"{Root}/{name}", text);
         File.SetLastWriteTimeUtc($"{Root}/{name}", DateTime.UnixEpoch.AddYears(55));
+    }
+
+    /// <summary>Gives the messages' files new times, one after the other.</summary>
+    private void SetAllTimes(DateTime first, TimeSpan step)
+    {
+        foreach (var (index, file) in Directory.GetFiles(Root, "*:2,*", SearchOption.AllDirectories).Index())
+        {
+            File.SetLastWriteTimeUtc(file, first + (step * index));
+        }
     }
 
     private void Script(string name, string text, bool isActive)
