@@ -16,8 +16,8 @@ internal sealed class AttributeComparison(
 
     public IEnumerable<Difference> Find(List<MessagePair> pairs) =>
     [
-        .. OfSpecialUses(), .. OfFolderIds(), .. OfDates(pairs), .. OfUids(pairs),
-        .. new UniqueIdComparison(source, here, KnownToClients ?? rules.WhyUncorrected).Find(pairs),
+        .. OfSpecialUses().Select(WithRemedy), .. OfFolderIds(), .. OfDates(pairs).Select(WithRemedy), .. OfUids(pairs),
+        .. new UniqueIdComparison(source, here, KnownToClients ?? rules.WhyUncorrected).Find(pairs).Select(WithRemedy),
     ];
 
     private static Difference Different(string item, string name, object? theirs, object? ours, string? explanation) =>
@@ -36,6 +36,9 @@ internal sealed class AttributeComparison(
         new(pair.Source.Date!.Value, pair.Source.NamedTime, pair.Here.Date!.Value);
 
     private static bool IsFile(InventoryMessage message) => message is { File: not null, Date: not null };
+
+    private Difference WithRemedy(Difference difference) =>
+        difference with { Remedy = rules.CorrectionRemedy ?? difference.Remedy };
 
     private IEnumerable<Difference> OfDates(List<MessagePair> pairs)
     {

@@ -20,6 +20,9 @@ internal sealed record ComparisonRules(bool WithContent = false, bool Mirrors = 
     /// <summary>The node's reason for refusing to correct dates, unique-ids and special uses, or null.</summary>
     public string? CorrectionRefusal { get; init; }
 
+    /// <summary>The advice for a difference in those values, or null if a pass corrects them as things are.</summary>
+    public string? CorrectionRemedy { get; init; }
+
     /// <summary>Explains a difference in those values, if no pass could remove it.</summary>
     public string? WhyUncorrected => CorrectionRefusal is null ? null : $"No pass can correct it. {CorrectionRefusal}";
 }

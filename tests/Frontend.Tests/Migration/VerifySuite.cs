@@ -241,6 +241,52 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
         Assert.Equal(["different arrival date INBOX, cur/1.old:2,"], await VerifyAsync());
     }
 
+    [Theory]
+    [InlineData("finish")]
+    [InlineData("cancel")]
+    public async Task Wrong_dates_in_an_open_mailbox_are_reported_with_commands_that_correct_them(string opens)
+    {
+        SetAllTimes(Delivered.AddYears(1), TimeSpan.Zero);
+        await HoldAndRunAsync();
+        await node.OkAsync($"move {opens} {Ann}");
+        using (var client = await node.LogInAsync(Ann))
+        {
+            await client.Inbox!.OpenAsync(FolderAccess.ReadWrite, Cancelled);
+            await client.Inbox.AddFlagsAsync(new UniqueId(1), MessageFlags.Flagged, true, Cancelled);
+        }
+
+        SetAllTimes(Delivered, TimeSpan.Zero);
+        Directory.Move(_all, $"{_all}.original");
+        var original = $"--maildir {_all}.original/%n/Maildir --cache {_cache}";
+
+        var before = await node.RunAsync($"move verify {Ann} {original}");
+        await node.OkAsync($"move hold {Ann} --force");
+        await node.OkAsync($"move run {Ann} {original}");
+        await node.OkAsync($"move {opens} {Ann}");
+
+        var shown = await node.DescribeAsync(Ann);
+        Assert.All(shown, static line => TenantMove.Has(" 1735689600 ", line));
+        Assert.Single(shown, static line => line.Contains("Flagged", StringComparison.Ordinal));
+        Assert.Equal(1, before.Code);
+        TenantMove.Has($"\"move hold --force\", \"move run\" and \"move {opens}\"", before.Error);
+    }
+
+    [Fact]
+    public async Task A_wrong_date_alone_is_answered_with_a_plain_pass_only_while_the_mailbox_is_closed()
+    {
+        await HoldAndRunAsync();
+        File.SetLastWriteTimeUtc($"{Root}/cur/1.old:2,", Delivered.AddDays(-1));
+
+        var held = await node.RunAsync($"move verify {Ann} {Source}");
+        await node.OkAsync($"move finish {Ann}");
+        var finished = await node.RunAsync($"move verify {Ann} {Source}");
+
+        Assert.Equal((1, 1), (held.Code, finished.Code));
+        TenantMove.Has("Unexplained differences: 1. If the source has changed", held.Error);
+        Assert.DoesNotContain("move hold", held.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("If the source has changed", finished.Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_copy_without_file_times_neither_replaces_the_true_dates_nor_stops_the_move()
     {
