@@ -11,11 +11,17 @@ internal sealed record ComparisonRules(bool WithContent = false, bool Mirrors = 
     /// <summary>Explains a change of the kind that users make, once they work here.</summary>
     public string? ByUser => IsFinished ? "The move is finished, so the user may have changed it here." : null;
 
+    /// <summary>True if the user is moving or held, so that the last pass is still to come or has just run.</summary>
+    public bool IsArriving { get; init; }
+
     /// <summary>True if a pass has just carried over what the source has changed.</summary>
     public bool FollowsPass { get; init; }
 
     /// <summary>The node's reason for refusing to correct dates, unique-ids and special uses, or null.</summary>
     public string? CorrectionRefusal { get; init; }
+
+    /// <summary>The advice for a difference in those values, or null if a pass corrects them as things are.</summary>
+    public string? CorrectionRemedy { get; init; }
 
     /// <summary>Explains a difference in those values, if no pass could remove it.</summary>
     public string? WhyUncorrected => CorrectionRefusal is null ? null : $"No pass can correct it. {CorrectionRefusal}";

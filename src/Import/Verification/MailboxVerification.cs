@@ -1,4 +1,5 @@
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.Migration.Moves;
 
 namespace MailCluster.Import.Verification;
 
@@ -12,20 +13,26 @@ internal sealed class MailboxVerification(
     /// <summary>Asks the node for the <see cref="ComparisonRules.CorrectionRefusal"/>.</summary>
     public required Func<CancellationToken, Task<string?>> FindCorrectionRefusal { get; init; }
 
+    /// <summary>Is called for each comparison, because a pass may have run since the one before.</summary>
+    public required Func<CarriedRightsLookup> OpenCarriedRights { get; init; }
+
     /// <summary>The caller decides when it is loaded, saved and deleted.</summary>
     public DigestCache Cache => cache;
 
     /// <summary>Reads the messages that are not in the cache, so that a later comparison is quick.</summary>
     public Task<VerificationReport> PrepareAsync(CancellationToken cancel) => RunAsync(new(withContent), [], cancel);
 
+    /// <param name="state">The state of the user's move, as one of <see cref="MoveNames"/>.</param>
     /// <exception cref="SourceFault">The old mailbox as a whole cannot be read.</exception>
     public async Task<VerificationReport> RunAsync(
-        bool mirrors, bool isFinished, bool followsPass, CancellationToken cancel)
+        bool mirrors, string state, bool followsPass, CancellationToken cancel)
     {
-        var rules = new ComparisonRules(withContent, mirrors, isFinished)
+        var rules = new ComparisonRules(withContent, mirrors, IsFinished: state == MoveNames.Finished)
         {
+            IsArriving = state is MoveNames.Moving or MoveNames.Held,
             FollowsPass = followsPass,
             CorrectionRefusal = await FindCorrectionRefusal(cancel),
+            CorrectionRemedy = CorrectionRemedyOf(state),
         };
         var ofSettings = (await source.CompareSettingsAsync(address, cancel)).ConvertAll(each =>
             each.Kind == Difference.Unreadable ? each : each with { Explanation = each.Explanation ?? rules.ByUser });
@@ -72,6 +79,20 @@ internal sealed class MailboxVerification(
         side.Messages.GroupBy(static each => each.Folder).ToLookup(
             static all => (all.Key.Name, all.LongCount()), static all => all.Sum(each => each.Digest?.Octets ?? 0));
 
+    private string? CorrectionRemedyOf(string state)
+    {
+        const string Rule = "A pass corrects arrival dates, POP3 unique-ids and special uses only in a closed mailbox.";
+        const string Steps = $"{Rule} Run \"move hold --force\", \"move run\" and";
+        return state switch
+        {
+            MoveNames.Moving or MoveNames.Held or MoveNames.Away => null,
+            _ when source is VerifiedCluster =>
+                $"{Rule} After \"move hold --force\", a pass would also bring back the old cluster's settings.",
+            MoveNames.Finished => $"{Steps} \"move finish\" for each such user whose move is finished.",
+            _ => $"{Steps} \"move cancel\" for each such user who has no move.",
+        };
+    }
+
     private async Task<VerificationReport> RunAsync(
         ComparisonRules rules, List<Difference> ofSettings, CancellationToken cancel)
     {
@@ -84,8 +105,8 @@ internal sealed class MailboxVerification(
                 DigestAsync(there, theirs, isHere: false, cancel));
             var comparison = await CompareAsync(there, theirs, ours, rules, cancel);
             cache.Keep(theirs, ours);
-            var ofRights = await new RightsComparison(client, address, source.MailboxesByLogin, rules)
-                .FindAsync(comparison.Matching.Targets, cancel);
+            var rights = new RightsComparison(client, address, source.MailboxesByLogin, rules, OpenCarriedRights());
+            var ofRights = await rights.FindAsync(comparison.Matching.Targets, cancel);
             return new([.. ofSettings, .. ofRights, .. comparison.Find()])
             {
                 SourceMessages = theirs.Messages.Count(static each => !each.Folder.IsVirtual),

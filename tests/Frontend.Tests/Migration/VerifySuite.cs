@@ -16,6 +16,9 @@ public sealed class PostgresVerifyTests(PostgresNode node) : VerifySuite(node);
 /// <summary>Moves a Maildir, plants differences on either side, and requires that exactly those are reported.</summary>
 public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
 {
+    /// <summary>The time that <see cref="Write"/> gives to each file, which is 1735689600.</summary>
+    private static readonly DateTime Delivered = DateTime.UnixEpoch.AddYears(55);
+
     private readonly string _all = node.NewPath();
     private readonly string _cache = node.NewPath();
     private string _domain = "";
@@ -238,6 +241,52 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
         Assert.Equal(["different arrival date INBOX, cur/1.old:2,"], await VerifyAsync());
     }
 
+    [Theory]
+    [InlineData("finish")]
+    [InlineData("cancel")]
+    public async Task Wrong_dates_in_an_open_mailbox_are_reported_with_commands_that_correct_them(string opens)
+    {
+        SetAllTimes(Delivered.AddYears(1), TimeSpan.Zero);
+        await HoldAndRunAsync();
+        await node.OkAsync($"move {opens} {Ann}");
+        using (var client = await node.LogInAsync(Ann))
+        {
+            await client.Inbox!.OpenAsync(FolderAccess.ReadWrite, Cancelled);
+            await client.Inbox.AddFlagsAsync(new UniqueId(1), MessageFlags.Flagged, true, Cancelled);
+        }
+
+        SetAllTimes(Delivered, TimeSpan.Zero);
+        Directory.Move(_all, $"{_all}.original");
+        var original = $"--maildir {_all}.original/%n/Maildir --cache {_cache}";
+
+        var before = await node.RunAsync($"move verify {Ann} {original}");
+        await node.OkAsync($"move hold {Ann} --force");
+        await node.OkAsync($"move run {Ann} {original}");
+        await node.OkAsync($"move {opens} {Ann}");
+
+        var shown = await node.DescribeAsync(Ann);
+        Assert.All(shown, static line => TenantMove.Has(" 1735689600 ", line));
+        Assert.Single(shown, static line => line.Contains("Flagged", StringComparison.Ordinal));
+        Assert.Equal(1, before.Code);
+        TenantMove.Has($"\"move hold --force\", \"move run\" and \"move {opens}\"", before.Error);
+    }
+
+    [Fact]
+    public async Task A_wrong_date_alone_is_answered_with_a_plain_pass_only_while_the_mailbox_is_closed()
+    {
+        await HoldAndRunAsync();
+        File.SetLastWriteTimeUtc($"{Root}/cur/1.old:2,", Delivered.AddDays(-1));
+
+        var held = await node.RunAsync($"move verify {Ann} {Source}");
+        await node.OkAsync($"move finish {Ann}");
+        var finished = await node.RunAsync($"move verify {Ann} {Source}");
+
+        Assert.Equal((1, 1), (held.Code, finished.Code));
+        TenantMove.Has("Unexplained differences: 1. If the source has changed", held.Error);
+        Assert.DoesNotContain("move hold", held.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("If the source has changed", finished.Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_copy_without_file_times_neither_replaces_the_true_dates_nor_stops_the_move()
     {
@@ -249,6 +298,66 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
         TenantMove.Has("copied without their times", (await FinishAsync()).ToString());
 
         Assert.All(await node.DescribeAsync(Ann), static line => TenantMove.Has(" 1735689600 ", line));
+    }
+
+    [Theory]
+    [InlineData("1735689600.old", 3600)]
+    [InlineData("1735689600.old", 5)]
+    [InlineData("unnamed", 3600)]
+    [InlineData("unnamed", 40_000_000)]
+    public async Task A_Maildir_that_was_copied_as_a_whole_neither_fails_nor_replaces_the_true_dates(
+        string name, int secondsLater)
+    {
+        Write($"cur/{name}:2,", Text("recent"));
+        await HoldAndRunAsync();
+        SetAllTimes(Delivered.AddSeconds(secondsLater), TimeSpan.FromSeconds(1));
+
+        var found = await VerifyAsync();
+        var pass = await node.OkAsync($"move run {Ann} {Source}");
+        await FinishAsync();
+
+        Assert.All(await node.DescribeAsync(Ann), static line => TenantMove.Has(" 1735689600 ", line));
+        Assert.Empty(found);
+        TenantMove.Has("copied without their times", pass);
+    }
+
+    [Theory]
+    [InlineData(56, 1)]
+    [InlineData(10, 3600)]
+    public async Task Dates_from_a_copy_whose_files_have_one_time_are_reported_and_corrected(
+        int yearOfCopy, int secondsApart)
+    {
+        SetAllTimes(DateTime.UnixEpoch.AddYears(yearOfCopy), TimeSpan.Zero);
+        await HoldAndRunAsync();
+        SetAllTimes(Delivered, TimeSpan.FromSeconds(secondsApart));
+
+        Assert.Equal(7, (await VerifyAsync()).Length);
+        await FinishAsync();
+
+        Assert.All(await node.DescribeAsync(Ann), static line => TenantMove.Has(" 1735", line));
+    }
+
+    [Fact]
+    public async Task A_later_time_of_one_file_is_reported_while_the_others_keep_theirs()
+    {
+        Write("cur/1735689600.old:2,", Text("recent"));
+        await HoldAndRunAsync();
+        File.SetLastWriteTimeUtc($"{Root}/cur/1735689600.old:2,", Delivered.AddHours(1));
+
+        Assert.Equal(["different arrival date INBOX, cur/1735689600.old:2,"], await VerifyAsync());
+    }
+
+    [Fact]
+    public async Task A_time_that_the_name_of_the_file_confirms_is_reported_and_corrected_also_in_a_copy()
+    {
+        Write("cur/1735693200.old:2,", Text("recent"));
+        await HoldAndRunAsync();
+        SetAllTimes(Delivered.AddHours(1), TimeSpan.Zero);
+
+        Assert.Equal(["different arrival date INBOX, cur/1735693200.old:2,"], await VerifyAsync());
+        await FinishAsync();
+
+        Assert.Single(await node.DescribeAsync(Ann), line => line.Contains(" 1735693200 ", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -446,6 +555,93 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
         TenantMove.Has("They were given here", (await FinishAsync()).ToString());
     }
 
+    [Theory]
+    [InlineData("user=bob lr\n", "remove", "")]
+    [InlineData("user=bob lr\n", "add", "--rights lrw")]
+    [InlineData("user=bob lrw\n", "add", "--rights lr")]
+    [InlineData("user=bob lr\n-anyone r\n", "add", "--rights lrw")]
+    public async Task An_imported_share_that_was_changed_here_stops_neither_the_verification_nor_the_last_pass(
+        string acl, string verb, string options)
+    {
+        Write("dovecot-acl", acl);
+        await HoldAndRunAsync();
+        await node.OkAsync($"share {verb} {Ann} bob@{_domain} --folder INBOX {options}".TrimEnd());
+        var shares = await node.OkAsync($"share list {Ann}");
+
+        var found = await VerifyAsync();
+        TenantMove.Has("They were changed here", (await FinishAsync()).ToString());
+
+        Assert.Empty(found);
+        Assert.Equal(shares, await node.OkAsync($"share list {Ann}"));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("owner lrwa\n")]
+    [InlineData("user=carl lr\n")]
+    public async Task A_share_that_was_given_here_does_not_fail_the_verification(string acl)
+    {
+        await node.OkAsync($"user add carl@{_domain}");
+        Write("dovecot-acl", acl);
+        await HoldAndRunAsync();
+
+        await node.OkAsync($"share add {Ann} bob@{_domain} --folder INBOX");
+
+        Assert.Empty(await VerifyAsync());
+        await node.OkAsync($"move cancel {Ann}");
+        Assert.Empty(await VerifyAsync());
+    }
+
+    [Theory]
+    [InlineData("", "user=bob lr\n")]
+    [InlineData("user=bob lr\n", "user=bob lrw\n")]
+    [InlineData("user=bob lr\n", "")]
+    public async Task Rights_that_changed_at_the_source_are_reported_also_against_a_copy_of_it(
+        string before, string after)
+    {
+        Write("dovecot-acl", before);
+        await HoldAndRunAsync();
+        Write("dovecot-acl", after);
+        Directory.Move(_all, $"{_all}.copy");
+
+        var run = await node.RunAsync($"move verify {Ann} --maildir {_all}.copy/%n/Maildir --cache {_cache}");
+
+        TenantMove.Has($"different: rights INBOX, bob@{_domain}", run.Output);
+        TenantMove.Has("Unexplained differences: 1. If the source has changed", run.Error);
+    }
+
+    [Fact]
+    public async Task A_right_that_the_node_refused_to_import_stops_the_last_pass()
+    {
+        Write("dovecot-acl", "user=bob lr\n");
+        await node.OkAsync($"move hold {Ann} --force");
+        await using var refusing = await UpgradingNode.StartAsync(node.Running);
+        refusing.RefusesShares = true;
+
+        var run = await refusing.RunAsync($"move run {Ann} {Source} --finish");
+
+        Assert.Equal(1, run.Code);
+        TenantMove.Has($"different: rights INBOX, bob@{_domain}", run.Output);
+    }
+
+    [Theory]
+    [InlineData("-user=bob r\n")]
+    [InlineData("user=bob lrw\n-user=bob w\n")]
+    public async Task A_right_that_was_given_here_and_that_the_source_denies_is_reported_with_its_remedy(string acl)
+    {
+        Write("dovecot-acl", acl);
+        await HoldAndRunAsync();
+        await node.OkAsync($"share add {Ann} bob@{_domain} --folder INBOX --rights lrw");
+
+        await node.RefusedAsync("Unexplained differences: 1.", $"move run {Ann} {Source} --finish");
+        var run = await node.RunAsync($"move verify {Ann} {Source}");
+
+        TenantMove.Has("\"share remove\"", run.Error);
+        Assert.DoesNotContain("move run", run.Error, StringComparison.Ordinal);
+        await node.OkAsync($"share remove {Ann} bob@{_domain} --folder INBOX");
+        Assert.Empty(await VerifyAsync());
+    }
+
     [Fact]
     public async Task A_special_use_that_the_source_declares_later_is_reported_and_corrected()
     {
@@ -496,6 +692,15 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
         Directory.CreateDirectory(Path.GetDirectoryName($"{Root}/{name}")!);
         File.WriteAllText($"{Root}/{name}", text);
         File.SetLastWriteTimeUtc($"{Root}/{name}", DateTime.UnixEpoch.AddYears(55));
+    }
+
+    /// <summary>Gives the messages' files new times, one after the other.</summary>
+    private void SetAllTimes(DateTime first, TimeSpan step)
+    {
+        foreach (var (index, file) in Directory.GetFiles(Root, "*:2,*", SearchOption.AllDirectories).Index())
+        {
+            File.SetLastWriteTimeUtc(file, first + (step * index));
+        }
     }
 
     private void Script(string name, string text, bool isActive)
