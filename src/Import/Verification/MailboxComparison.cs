@@ -11,9 +11,6 @@ internal sealed record ComparisonRules(bool WithContent = false, bool Mirrors = 
     /// <summary>Explains a change of the kind that users make, once they work here.</summary>
     public string? ByUser => IsFinished ? "The move is finished, so the user may have changed it here." : null;
 
-    /// <summary>True if the user is moving or held, so that the last pass is still to come or has just run.</summary>
-    public bool IsArriving { get; init; }
-
     /// <summary>True if a pass has just carried over what the source has changed.</summary>
     public bool FollowsPass { get; init; }
 

@@ -29,7 +29,6 @@ internal sealed class MailboxVerification(
     {
         var rules = new ComparisonRules(withContent, mirrors, IsFinished: state == MoveNames.Finished)
         {
-            IsArriving = state is MoveNames.Moving or MoveNames.Held,
             FollowsPass = followsPass,
             CorrectionRefusal = await FindCorrectionRefusal(cancel),
             CorrectionRemedy = CorrectionRemedyOf(state),

@@ -102,15 +102,9 @@ internal sealed class RightsComparison(
             };
             if (difference.Explanation is null && await IsCarriedAsync(target, grantee, certain, there, cancel))
             {
-                // Such entries may apply to the grantee, so the share may be meant to replace them.
-                var mayReplaceEntry = notImported.Count > 0 || theirs.Contains(Grantee.Anyone);
-                var explanation = isOnlyHere switch
-                {
-                    true when !mayReplaceEntry => GivenHere,
-                    false when rules.IsArriving && !isDenied => ChangedHere,
-                    _ => null,
-                };
-                difference = difference with { Explanation = explanation, Remedy = UndoByHand };
+                // A refusal in the last pass would leave the user without a mailbox on both servers.
+                var isAccepted = rules.FollowsPass && !isDenied;
+                difference = difference with { Explanation = isAccepted ? ChangedHere : null, Remedy = UndoByHand };
             }
 
             found.Add(difference);

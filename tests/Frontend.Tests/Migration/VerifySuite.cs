@@ -560,7 +560,7 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
     [InlineData("user=bob lr\n", "add", "--rights lrw")]
     [InlineData("user=bob lrw\n", "add", "--rights lr")]
     [InlineData("user=bob lr\n-anyone r\n", "add", "--rights lrw")]
-    public async Task An_imported_share_that_was_changed_here_stops_neither_the_verification_nor_the_last_pass(
+    public async Task An_imported_share_that_was_changed_here_is_reported_but_does_not_stop_the_last_pass(
         string acl, string verb, string options)
     {
         Write("dovecot-acl", acl);
@@ -568,10 +568,11 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
         await node.OkAsync($"share {verb} {Ann} bob@{_domain} --folder INBOX {options}".TrimEnd());
         var shares = await node.OkAsync($"share list {Ann}");
 
-        var found = await VerifyAsync();
+        var verified = await node.RunAsync($"move verify {Ann} {Source}");
         TenantMove.Has("They were changed here", (await FinishAsync()).ToString());
 
-        Assert.Empty(found);
+        Assert.Equal(1, verified.Code);
+        TenantMove.Has("Unexplained differences: 1. No pass undoes", verified.Error);
         Assert.Equal(shares, await node.OkAsync($"share list {Ann}"));
     }
 
@@ -579,7 +580,7 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
     [InlineData("")]
     [InlineData("owner lrwa\n")]
     [InlineData("user=carl lr\n")]
-    public async Task A_share_that_was_given_here_does_not_fail_the_verification(string acl)
+    public async Task A_share_that_was_given_here_is_reported_with_a_remedy_that_works(string acl)
     {
         await node.OkAsync($"user add carl@{_domain}");
         Write("dovecot-acl", acl);
@@ -587,8 +588,8 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
 
         await node.OkAsync($"share add {Ann} bob@{_domain} --folder INBOX");
 
-        Assert.Empty(await VerifyAsync());
-        await node.OkAsync($"move cancel {Ann}");
+        await node.RefusedAsync("Unexplained differences: 1. No pass undoes", $"move verify {Ann} {Source}");
+        await node.OkAsync($"share remove {Ann} bob@{_domain} --folder INBOX");
         Assert.Empty(await VerifyAsync());
     }
 
@@ -625,9 +626,10 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("-user=bob r\n")]
-    [InlineData("user=bob lrw\n-user=bob w\n")]
-    public async Task A_right_that_was_given_here_and_that_the_source_denies_is_reported_with_its_remedy(string acl)
+    [InlineData("-user=bob r\n", "remove", "")]
+    [InlineData("user=bob lrw\n-user=bob w\n", "add", "--rights lr")]
+    public async Task A_right_that_was_given_here_and_that_the_source_denies_is_reported_with_its_remedy(
+        string acl, string verb, string options)
     {
         Write("dovecot-acl", acl);
         await HoldAndRunAsync();
@@ -638,7 +640,7 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
 
         TenantMove.Has("\"share remove\"", run.Error);
         Assert.DoesNotContain("move run", run.Error, StringComparison.Ordinal);
-        await node.OkAsync($"share remove {Ann} bob@{_domain} --folder INBOX");
+        await node.OkAsync($"share {verb} {Ann} bob@{_domain} --folder INBOX {options}".TrimEnd());
         Assert.Empty(await VerifyAsync());
     }
 
