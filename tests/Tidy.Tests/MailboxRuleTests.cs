@@ -70,6 +70,6 @@ public sealed partial class MailboxRuleTests
         + @"|(DELETE FROM|UPDATE) (message|folder|collection_item|import_mark))\b")]
     private static partial Regex ReachesMailbox();
 
-    [GeneratedRegex(@"MoveState\.(Moving|Held|Away)|user_move[^;]*state (IN \(|= |<> )\d")]
+    [GeneratedRegex(@"MoveState(Values)?\.(Moving|Held|Away)|user_move[^;]*state (IN \(|= |<> )\d")]
     private static partial Regex NamesState();
 }
