@@ -9,6 +9,8 @@ namespace MailCluster.Testing.Recorded;
 public sealed record AllowedDifference(
     Version Release, string Quote, string Part, string Call, IReadOnlyList<string> Wrong, IReadOnlyList<string> Right)
 {
+    private static readonly Version FirstWithoutBreakingChanges = new(0, 10, 0);
+
     /// <summary>Reads a differences.txt, whose format tests/Recorded/README.md describes.</summary>
     public static List<AllowedDifference> Parse(IEnumerable<string> lines)
     {
@@ -68,8 +70,44 @@ public sealed record AllowedDifference(
             return $"The changelog's words for \"{Call}\" must say what {Release} did wrong: {Quote}";
         }
 
-        var later = changelog.TakeWhile(line => line != $"## {Release}");
-        var found = later.Count(line => line is ['-', ' ', ..] && line.Contains(Quote, StringComparison.Ordinal));
-        return found == 1 ? null : $"The changelog has {found} lines after {Release} with the words: {Quote}";
+        var found = FindQuote(changelog);
+        if (found is not [var (version, section)])
+        {
+            return $"The changelog has {found.Count} lines after {Release} with the words: {Quote}";
+        }
+
+        var isReleasedBreak = section == "Breaking changes" && version < FirstWithoutBreakingChanges;
+        if (section == "Fixed" || isReleasedBreak)
+        {
+            return null;
+        }
+
+        return $"The changelog of {version} has these words under \"{section}\" instead of \"Fixed\": {Quote}";
+    }
+
+    /// <summary>Returns the headings above each line that has the quote, in the versions after the release.</summary>
+    private List<(Version Version, string Section)> FindQuote(IEnumerable<string> changelog)
+    {
+        List<(Version, string)> found = [];
+        var version = Release;
+        var section = "";
+        foreach (var line in changelog)
+        {
+            switch (line.Split(' ', 2))
+            {
+                case ["##", var name]:
+                    version = Version.Parse(name);
+                    section = "";
+                    break;
+                case ["###", var name]:
+                    section = name;
+                    break;
+                case ["-", var text] when version > Release && text.Contains(Quote, StringComparison.Ordinal):
+                    found.Add((version, section));
+                    break;
+            }
+        }
+
+        return found;
     }
 }

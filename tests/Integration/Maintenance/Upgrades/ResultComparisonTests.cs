@@ -58,9 +58,25 @@ public sealed class ResultComparisonTests
     [InlineData("The plan is now shown.", "- The plan is now shown.", "", false)]
     public void One_line_of_a_later_version_must_name_the_release(string quote, string later, string own, bool isNamed)
     {
-        string[] changelog = $"## 0.9.0\n{later}\n## 0.8.0\n{own}".Split('\n');
+        string[] changelog = $"## 0.9.0\n### Fixed\n{later}\n## 0.8.0\n### Fixed\n{own}".Split('\n');
 
         Assert.Equal(isNamed, Allow(quote).FindChangelogProblem(changelog) is null);
+    }
+
+    [Theory]
+    [InlineData("## 0.10.0\n### Fixed", true)]
+    [InlineData("## 0.10.0\n### Breaking changes", false)]
+    [InlineData("## 0.10.0\n### Fixed\n### Changed", false)]
+    [InlineData("## 1.0.0\n### Breaking changes", false)]
+    [InlineData("## 0.9.0\n### Fixed", true)]
+    [InlineData("## 0.9.0\n### Breaking changes", true)]
+    [InlineData("## 0.9.0\n### Added", false)]
+    [InlineData("## 0.10.0\n### Fixed\n## 0.9.0", false)]
+    public void The_line_must_be_a_fix_or_a_breaking_change_before_0_10_0(string headings, bool isAccepted)
+    {
+        string[] changelog = $"{headings}\n- {Quote}\n## 0.8.0".Split('\n');
+
+        Assert.Equal(isAccepted, Allow(Quote).FindChangelogProblem(changelog) is null);
     }
 
     private static AllowedDifference Allow(string quote) => Assert.Single(AllowedDifference.Parse(
