@@ -27,6 +27,10 @@ internal static partial class CallOutput
         return [.. lines.Where(line => line.Length > 0)];
     }
 
+    /// <summary>Returns the first match in the output as it is, with its ids and secrets.</summary>
+    public static Match? FindUnchanged(string output, Regex filter) =>
+        JoinJson(output.Split('\n')).Select(line => filter.Match(line)).FirstOrDefault(match => match.Success);
+
     /// <summary>Puts indented JSON on one line. Lines of standard error can arrive in the middle of it.</summary>
     private static IEnumerable<string> JoinJson(IEnumerable<string> lines)
     {

@@ -14,13 +14,12 @@ internal sealed partial class CallPlayer
 
     private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
 
-    private readonly Node _node;
     private readonly NodeSettings _settings;
     private string? _tenantToken;
 
     public CallPlayer(Node node, NodeSettings settings)
     {
-        _node = node;
+        Node = node;
         _settings = settings;
         foreach (string file in Directory.GetFiles(Path.Combine(Script.Folder, "files")))
         {
@@ -36,6 +35,12 @@ internal sealed partial class CallPlayer
 
     /// <summary>Runs admin commands with the node's program instead of this version's.</summary>
     public bool IsRecording { get; init; }
+
+    /// <summary>The node that gets the calls. It is replaced after a restart.</summary>
+    public Node Node { get; set; }
+
+    /// <summary>The values that earlier calls have kept, by their names without the dollar sign.</summary>
+    public Dictionary<string, string> Variables { get; } = [];
 
     private string HostTokenFile => (string?)_settings.Root["Http"]!["AdminTokenFile"]
         ?? Path.Combine(_settings.Workplace.DataDirectory, "admin.token");
@@ -58,21 +63,29 @@ internal sealed partial class CallPlayer
         CallResult Attempt()
         {
             ToolResult raw = Run(line);
+            if (line.Variable is { } name)
+            {
+                return new(call.Name, raw.ExitCode, Keep(name, CallOutput.FindUnchanged(raw.Output, line.Filter!)));
+            }
+
             string output = raw.Output.Replace(_settings.Workplace.Folder, "$FILES", StringComparison.Ordinal);
             return new(call.Name, raw.ExitCode, CallOutput.Lines(output, line.Filter));
         }
     }
+
+    public string Expand(string text) => Variable().Replace(text, match => ValueOf(match.Groups[1].Value));
 
     [GeneratedRegex(@"\$([A-Z][A-Z0-9]+)")]
     private static partial Regex Variable();
 
     private ToolResult Run(CallLine line) => line.Kind switch
     {
-        "smtp" => MailProbe.Deliver(_node, line.Text),
-        "pop3" => MailProbe.Count(_node, line.Text),
-        "uidl" => MailProbe.ListUniqueIds(_node, line.Text),
-        "imap" => MailProbe.AskImap(_node, line.Text),
-        "sh" => RunShell(line.Text),
+        "smtp" => MailProbe.Deliver(Node, line.Text),
+        "pop3" => MailProbe.Count(Node, line.Text),
+        "uidl" => MailProbe.ListUniqueIds(Node, line.Text),
+        "imap" => MailProbe.AskImap(Node, line.Text),
+        "sh" or "stopped" => RunShell(line.Text),
+        "scim" => Send(new($"http://{Node.Endpoint("web")}/scim/v2/"), Variables["SCIM"], line.Text),
         "host" or "tenant" when line.IsRequest => Request(TokenFileOf(line.Kind), line.Text),
         "host" or "tenant" => RunCommand(TokenFileOf(line.Kind), line.Words),
         _ => throw new FormatException($"\"{line.Kind}\" is not a kind of call."),
@@ -81,12 +94,18 @@ internal sealed partial class CallPlayer
     private string ValueOf(string variable) => variable switch
     {
         "FILES" => _settings.Workplace.Folder,
-        "CONFIG" => _node.Configuration,
+        "CONFIG" => Node.Configuration,
         "TOKEN" => HostTokenFile,
-        _ => $"{_node.Endpoint(variable.ToLowerInvariant())}",
+        _ when Variables.TryGetValue(variable, out string? value) => value,
+        _ => $"{Node.Endpoint(variable.ToLowerInvariant())}",
     };
 
-    private string Expand(string text) => Variable().Replace(text, match => ValueOf(match.Groups[1].Value));
+    /// <summary>Returns the lines to record. The value differs between runs, so they have only its name.</summary>
+    private List<string> Keep(string variable, Match? match)
+    {
+        Variables[variable] = match?.Groups[variable].Value ?? "";
+        return match is null ? [] : [$"${variable}"];
+    }
 
     private string TokenFileOf(string caller)
     {
@@ -104,10 +123,10 @@ internal sealed partial class CallPlayer
         string[] words = [.. command.Select(Expand), "--token-file", tokenFile];
         if (!IsRecording)
         {
-            return AdminCommand.Try(_node, words);
+            return AdminCommand.Try(Node, words);
         }
 
-        return Tool.Try(_settings.Program, null, [.. words, "--config", _node.Configuration, "--url", $"{_node.Http}"]);
+        return Tool.Try(_settings.Program, null, [.. words, "--config", Node.Configuration, "--url", $"{Node.Http}"]);
     }
 
     private ToolResult RunShell(string command)
@@ -116,16 +135,19 @@ internal sealed partial class CallPlayer
         ProcessStartInfo start = new("bash", ["-o", "pipefail", "-c", script, _settings.Program])
         {
             WorkingDirectory = _settings.Workplace.Folder,
-            Environment = { ["MAILCLUSTER_ADMIN_URL"] = $"{_node.Http}", ["LC_ALL"] = "C.UTF-8", ["TZ"] = "UTC" },
+            Environment = { ["MAILCLUSTER_ADMIN_URL"] = $"{Node.Http}", ["LC_ALL"] = "C.UTF-8", ["TZ"] = "UTC" },
         };
         return Tool.Try(start, null);
     }
 
-    private ToolResult Request(string tokenFile, string call)
+    private ToolResult Request(string tokenFile, string call) =>
+        Send(new(Node.Http, "admin/v1/"), File.ReadAllText(tokenFile).Trim(), call);
+
+    private ToolResult Send(Uri root, string token, string call)
     {
-        string[] parts = call.Split(' ', 3);
-        using HttpRequestMessage request = new(new(parts[0]), new Uri(_node.Http, $"admin/v1/{parts[1]}"));
-        request.Headers.Authorization = new("Bearer", File.ReadAllText(tokenFile).Trim());
+        string[] parts = Expand(call).Split(' ', 3);
+        using HttpRequestMessage request = new(new(parts[0]), new Uri(root, parts[1]));
+        request.Headers.Authorization = new("Bearer", token);
         request.Content = parts is [_, _, var body] ? new StringContent(body, Encoding.UTF8, "application/json") : null;
         using HttpResponseMessage response = Http.Send(request);
         using StreamReader reader = new(response.Content.ReadAsStream());

@@ -12,8 +12,6 @@ namespace MailCluster.Integration.Maintenance.Upgrades;
 [Trait("Group", "upgrades")]
 public sealed class RecordedCallTests
 {
-    private const string OnStore = " on the store of ";
-
     public static TheoryData<string> Parts => [.. Script.Parts];
 
     private static RecordedScript Script => CallPlayer.Script;
@@ -30,10 +28,6 @@ public sealed class RecordedCallTests
 
         List<ScriptCall> calls = Script.CallsOf(part);
         List<CallResult> actual = Play(part, calls, Programs.MailCluster, isRecording: false);
-
-        // The file shows a developer what a new call does, before any release has recorded it.
-        string folder = Directory.CreateDirectory(Path.Combine(Programs.Root, "TestResults/calls")).FullName;
-        File.WriteAllLines(Path.Combine(folder, $"{part}.txt"), ResultFile.Format(part, actual));
         string problems = Script.Compare(part, actual);
         Assert.True(problems.Length == 0, problems);
 
@@ -84,19 +78,23 @@ public sealed class RecordedCallTests
 
     private static List<CallResult> Play(string part, List<ScriptCall> calls, string program, bool isRecording)
     {
-        using Workplace workplace = new();
-        using OtherHosts hosts = new();
-        NodeSettings settings = new(workplace) { Program = program };
-        UpgradeWitness.Configure(settings, hosts);
-        if (part.Split(OnStore) is [_, var version])
+        using PartPlayer player = new(part, program, isRecording);
+        List<CallResult> results = [];
+        try
         {
-            StoredDataTests.Unpack(version, "sqlite", workplace.DataDirectory);
-            settings.SeedUsers = 0;
+            foreach (ScriptCall call in calls)
+            {
+                results.Add(player.Play(call));
+            }
+        }
+        finally
+        {
+            // The file shows what a new call does, and what has led to an "await" without a match.
+            string folder = Directory.CreateDirectory(Path.Combine(Programs.Root, "TestResults/calls")).FullName;
+            File.WriteAllLines(Path.Combine(folder, $"{part}.txt"), ResultFile.Format(part, results));
         }
 
-        using Node node = Node.Start(settings);
-        CallPlayer player = new(node, settings) { IsRecording = isRecording };
-        return [.. calls.Select(player.Play)];
+        return results;
     }
 
     /// <summary>Returns each command of the top level, and each group below one, such as "domain key".</summary>
