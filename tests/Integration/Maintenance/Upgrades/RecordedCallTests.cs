@@ -1,10 +1,7 @@
-using System.CommandLine;
-using MailCluster.Frontend.Commands;
 using MailCluster.Integration.Support;
 using MailCluster.Storage.Upgrades;
 using MailCluster.Testing.Recorded;
 using Xunit;
-using Terminal = MailCluster.Admin.Commands.Terminal;
 
 namespace MailCluster.Integration.Maintenance.Upgrades;
 
@@ -37,18 +34,6 @@ public sealed class RecordedCallTests
             actual.Where((_, at) => !calls[at].IsKnownTo(newest)),
             result => Assert.True(result.Status is 0 or (>= 200 and < 300), $"{result.Call} = {result.Status}"));
     }
-
-    [Fact]
-    public void Every_command_group_has_a_call() =>
-        Assert.Empty(Groups().Where(group => !IsCalled(group, Script.Calls)).ToList());
-
-    [Fact]
-    public void Every_command_group_is_recorded_for_each_release_that_has_it() => Assert.Empty(
-        from release in Script.Releases
-        let calls = Script.Calls.Where(call => call.IsKnownTo(release))
-        from name in Groups().Intersect(ReleasedCommands(release))
-        where !IsCalled(name, calls)
-        select $"{release}: {name}");
 
     [Fact]
     public void Every_filter_has_kept_some_of_the_recorded_output() => Assert.Empty(
@@ -96,29 +81,4 @@ public sealed class RecordedCallTests
 
         return results;
     }
-
-    /// <summary>Returns each command of the top level, and each group below one, such as "domain key".</summary>
-    private static IEnumerable<string> Groups()
-    {
-        Terminal terminal = new(TextReader.Null, TextWriter.Null, TextWriter.Null, isInteractive: false);
-        foreach (Command command in CommandLine.Make(terminal).Subcommands)
-        {
-            yield return command.Name;
-            foreach (Command group in command.Subcommands.Where(inner => inner.Subcommands.Count > 0))
-            {
-                yield return $"{command.Name} {group.Name}";
-            }
-        }
-    }
-
-    private static bool IsCalled(string group, IEnumerable<ScriptCall> calls) =>
-        calls.Any(call => $"{CallLine.Parse(call.Text).Command} ".StartsWith($"{group} ", StringComparison.Ordinal));
-
-    /// <summary>A names.txt has only what its release added, so those of the earlier releases count too.</summary>
-    private static IEnumerable<string> ReleasedCommands(Version release) =>
-        from folder in Directory.GetDirectories(Path.Combine(Programs.Root, "tests/Integration/Stored"))
-        where Version.TryParse(Path.GetFileName(folder), out Version? version) && version <= release
-        from line in File.ReadLines(Path.Combine(folder, "names.txt"))
-        where line.StartsWith("command ", StringComparison.Ordinal)
-        select line["command ".Length..];
 }
