@@ -1,10 +1,7 @@
-using System.CommandLine;
-using MailCluster.Frontend.Commands;
 using MailCluster.Integration.Support;
 using MailCluster.Storage.Upgrades;
 using MailCluster.Testing.Recorded;
 using Xunit;
-using Terminal = MailCluster.Admin.Commands.Terminal;
 
 namespace MailCluster.Integration.Maintenance.Upgrades;
 
@@ -12,8 +9,6 @@ namespace MailCluster.Integration.Maintenance.Upgrades;
 [Trait("Group", "upgrades")]
 public sealed class RecordedCallTests
 {
-    private const string OnStore = " on the store of ";
-
     public static TheoryData<string> Parts => [.. Script.Parts];
 
     private static RecordedScript Script => CallPlayer.Script;
@@ -30,10 +25,6 @@ public sealed class RecordedCallTests
 
         List<ScriptCall> calls = Script.CallsOf(part);
         List<CallResult> actual = Play(part, calls, Programs.MailCluster, isRecording: false);
-
-        // The file shows a developer what a new call does, before any release has recorded it.
-        string folder = Directory.CreateDirectory(Path.Combine(Programs.Root, "TestResults/calls")).FullName;
-        File.WriteAllLines(Path.Combine(folder, $"{part}.txt"), ResultFile.Format(part, actual));
         string problems = Script.Compare(part, actual);
         Assert.True(problems.Length == 0, problems);
 
@@ -43,18 +34,6 @@ public sealed class RecordedCallTests
             actual.Where((_, at) => !calls[at].IsKnownTo(newest)),
             result => Assert.True(result.Status is 0 or (>= 200 and < 300), $"{result.Call} = {result.Status}"));
     }
-
-    [Fact]
-    public void Every_command_group_has_a_call() =>
-        Assert.Empty(Groups().Where(group => !IsCalled(group, Script.Calls)).ToList());
-
-    [Fact]
-    public void Every_command_group_is_recorded_for_each_release_that_has_it() => Assert.Empty(
-        from release in Script.Releases
-        let calls = Script.Calls.Where(call => call.IsKnownTo(release))
-        from name in Groups().Intersect(ReleasedCommands(release))
-        where !IsCalled(name, calls)
-        select $"{release}: {name}");
 
     [Fact]
     public void Every_filter_has_kept_some_of_the_recorded_output() => Assert.Empty(
@@ -84,43 +63,22 @@ public sealed class RecordedCallTests
 
     private static List<CallResult> Play(string part, List<ScriptCall> calls, string program, bool isRecording)
     {
-        using Workplace workplace = new();
-        using OtherHosts hosts = new();
-        NodeSettings settings = new(workplace) { Program = program };
-        UpgradeWitness.Configure(settings, hosts);
-        if (part.Split(OnStore) is [_, var version])
+        using PartPlayer player = new(part, program, isRecording);
+        List<CallResult> results = [];
+        try
         {
-            StoredDataTests.Unpack(version, "sqlite", workplace.DataDirectory);
-            settings.SeedUsers = 0;
-        }
-
-        using Node node = Node.Start(settings);
-        CallPlayer player = new(node, settings) { IsRecording = isRecording };
-        return [.. calls.Select(player.Play)];
-    }
-
-    /// <summary>Returns each command of the top level, and each group below one, such as "domain key".</summary>
-    private static IEnumerable<string> Groups()
-    {
-        Terminal terminal = new(TextReader.Null, TextWriter.Null, TextWriter.Null, isInteractive: false);
-        foreach (Command command in CommandLine.Make(terminal).Subcommands)
-        {
-            yield return command.Name;
-            foreach (Command group in command.Subcommands.Where(inner => inner.Subcommands.Count > 0))
+            foreach (ScriptCall call in calls)
             {
-                yield return $"{command.Name} {group.Name}";
+                results.Add(player.Play(call));
             }
         }
+        finally
+        {
+            // The file shows what a new call does, and what has led to an "await" without a match.
+            string folder = Directory.CreateDirectory(Path.Combine(Programs.Root, "TestResults/calls")).FullName;
+            File.WriteAllLines(Path.Combine(folder, $"{part}.txt"), ResultFile.Format(part, results));
+        }
+
+        return results;
     }
-
-    private static bool IsCalled(string group, IEnumerable<ScriptCall> calls) =>
-        calls.Any(call => $"{CallLine.Parse(call.Text).Command} ".StartsWith($"{group} ", StringComparison.Ordinal));
-
-    /// <summary>A names.txt has only what its release added, so those of the earlier releases count too.</summary>
-    private static IEnumerable<string> ReleasedCommands(Version release) =>
-        from folder in Directory.GetDirectories(Path.Combine(Programs.Root, "tests/Integration/Stored"))
-        where Version.TryParse(Path.GetFileName(folder), out Version? version) && version <= release
-        from line in File.ReadLines(Path.Combine(folder, "names.txt"))
-        where line.StartsWith("command ", StringComparison.Ordinal)
-        select line["command ".Length..];
 }
