@@ -7,6 +7,10 @@ namespace MailCluster.Import.Verification;
 internal sealed class MailboxVerification(
     AdminClient client, IVerifiedSource source, string address, DigestCache cache, bool withContent, TimeProvider time)
 {
+    private const string CloseAgain =
+        "A pass corrects arrival dates, POP3 unique-ids and special uses only while the user is moving or held. "
+        + "It can then undo the user's changes, so follow \"Wrong dates and ids\" in docs/import.md.";
+
     /// <summary>This many messages are downloaded to find out whether a server estimates sizes.</summary>
     private const int SizeSamples = 50;
 
@@ -31,7 +35,7 @@ internal sealed class MailboxVerification(
         {
             FollowsPass = followsPass,
             CorrectionRefusal = await FindCorrectionRefusal(cancel),
-            CorrectionRemedy = CorrectionRemedyOf(state),
+            CorrectionRemedy = state is MoveNames.Moving or MoveNames.Held ? null : CloseAgain,
         };
         var ofSettings = (await source.CompareSettingsAsync(address, cancel)).ConvertAll(each =>
             each.Kind == Difference.Unreadable ? each : each with { Explanation = each.Explanation ?? rules.ByUser });
@@ -77,20 +81,6 @@ internal sealed class MailboxVerification(
     private static ILookup<(string, long), long> SizesOf(Inventory side) =>
         side.Messages.GroupBy(static each => each.Folder).ToLookup(
             static all => (all.Key.Name, all.LongCount()), static all => all.Sum(each => each.Digest?.Octets ?? 0));
-
-    private string? CorrectionRemedyOf(string state)
-    {
-        const string Rule = "A pass corrects arrival dates, POP3 unique-ids and special uses only in a closed mailbox.";
-        const string Steps = $"{Rule} Run \"move hold --force\", \"move run\" and";
-        return state switch
-        {
-            MoveNames.Moving or MoveNames.Held or MoveNames.Away => null,
-            _ when source is VerifiedCluster =>
-                $"{Rule} After \"move hold --force\", a pass would also bring back the old cluster's settings.",
-            MoveNames.Finished => $"{Steps} \"move finish\" for each such user whose move is finished.",
-            _ => $"{Steps} \"move cancel\" for each such user who has no move.",
-        };
-    }
 
     private async Task<VerificationReport> RunAsync(
         ComparisonRules rules, List<Difference> ofSettings, CancellationToken cancel)

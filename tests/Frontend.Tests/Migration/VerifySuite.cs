@@ -244,7 +244,7 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
     [Theory]
     [InlineData("finish")]
     [InlineData("cancel")]
-    public async Task Wrong_dates_in_an_open_mailbox_are_reported_with_commands_that_correct_them(string opens)
+    public async Task Wrong_dates_in_an_open_mailbox_are_reported_and_corrected_by_the_steps_in_the_manual(string opens)
     {
         SetAllTimes(Delivered.AddYears(1), TimeSpan.Zero);
         await HoldAndRunAsync();
@@ -268,7 +268,7 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
         Assert.All(shown, static line => TenantMove.Has(" 1735689600 ", line));
         Assert.Single(shown, static line => line.Contains("Flagged", StringComparison.Ordinal));
         Assert.Equal(1, before.Code);
-        TenantMove.Has($"\"move hold --force\", \"move run\" and \"move {opens}\"", before.Error);
+        TenantMove.Has("\"Wrong dates and ids\" in docs/import.md", before.Error);
     }
 
     [Fact]
@@ -283,7 +283,7 @@ public abstract class VerifySuite(ManagedNode node) : IAsyncLifetime
 
         Assert.Equal((1, 1), (held.Code, finished.Code));
         TenantMove.Has("Unexplained differences: 1. If the source has changed", held.Error);
-        Assert.DoesNotContain("move hold", held.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("Wrong dates and ids", held.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("If the source has changed", finished.Error, StringComparison.Ordinal);
     }
 

@@ -35,7 +35,7 @@ internal sealed class CopiedTimes
         return contradictsName || (_isCopiedAsWhole && MayHaveTimeOfCopy(times));
     }
 
-    /// <summary>A copy makes a time later, and does not bring it closer to the time in the name.</summary>
+    /// <summary>A copy makes a time later. A time that the file's name confirms is that of the delivery.</summary>
     private static bool MayHaveTimeOfCopy(MessageTimes times)
     {
         var distance = Math.Abs(times.Modified - times.Named);
