@@ -44,8 +44,9 @@ internal static class PackChanges
             InsertPack, pack.Id, pack.Name, content.Mailbox, content.FirstNumber, content.Octets, liveOctets,
             entries.LongLength).ConfigureAwait(false);
 
-        var moved = entries.Where(static entry => entry.FromPack is not null).Select(static entry => entry.Body);
-        _ = await RemoveAsync(session, [.. moved], now).ConfigureAwait(false);
+        long[] moved = [.. entries.Where(static entry => entry.FromPack is not null).Select(static each => each.Body)];
+        await ReplacedPacks.RecordAsync(session, moved, pack.Id, content.Mailbox, now).ConfigureAwait(false);
+        _ = await RemoveAsync(session, moved, now).ConfigureAwait(false);
         await session.InsertAsync("packed_body", [
             new("body", Array.ConvertAll(entries, static entry => entry.Body)),
             new("pack", Array.ConvertAll(entries, _ => pack.Id)),

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
+using MailCluster.Storage.ColdMail;
 
 namespace MailCluster.Storage.ObjectStorage;
 
@@ -38,7 +39,7 @@ internal sealed class ObjectCollector(
             throw failures[0];
         }
 
-        _ = await engine.WriteAsync(session => LooseObjects.ForgetAsync(session, [.. deleted]), cancellationToken)
+        _ = await engine.WriteAsync(session => ForgetAsync(session, [.. deleted]), cancellationToken)
             .ConfigureAwait(false);
         return deleted.Count;
 
@@ -93,6 +94,12 @@ internal sealed class ObjectCollector(
                 return true;
             },
             cancellationToken);
+
+    private async ValueTask<int> ForgetAsync(ISqlSession session, string[] deleted)
+    {
+        _ = await LooseObjects.ForgetAsync(session, deleted).ConfigureAwait(false);
+        return await ReplacedPacks.ExpireAsync(session, time.GetUtcNow() - retention).ConfigureAwait(false);
+    }
 
     private async Task<string[]> ListDueAsync(CancellationToken cancellationToken) =>
     [

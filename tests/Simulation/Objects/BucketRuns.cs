@@ -8,7 +8,10 @@ namespace MailCluster.Simulation.Objects;
 internal static class BucketRuns
 {
     private static readonly string[] Tables =
-        ["body", "body_store", "counter", "history", "id_block", "loose_object", "message_cache", "pack"];
+    [
+        "body", "body_store", "counter", "history", "id_block", "loose_object", "message_cache", "pack",
+        "replaced_pack",
+    ];
 
     /// <summary>Each run copies the database dozens of times, so it keeps only the tables that the runs use.</summary>
     public static Database CreateStore(params string[] moreTables)

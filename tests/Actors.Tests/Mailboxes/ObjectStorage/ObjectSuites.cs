@@ -28,6 +28,12 @@ public sealed class DirectoryPackingTests() : PackingSuite(new(new SqliteEngine(
 
 public sealed class DirectoryPackReadingTests() : PackReadingSuite(new(new SqliteEngine(), null));
 
+public sealed class DirectoryRepairTests() : RepairSuite(new(new SqliteEngine(), null));
+
+[Trait("Group", "objects")]
+public sealed class S3RepairTests(S3Fixture s3)
+    : RepairSuite(new(new PostgresEngine(), s3)), IClassFixture<S3Fixture>;
+
 [Trait("Group", "objects")]
 public sealed class S3PackingTests(S3Fixture s3)
     : PackingSuite(new(new PostgresEngine(), s3)), IClassFixture<S3Fixture>;
