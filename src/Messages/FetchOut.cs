@@ -22,8 +22,8 @@ namespace MailCluster.Messages;
 internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, MessageCache cache, ILogger log)
     : IOutgoing
 {
-    /// <summary>FETCH gives up after this many unreadable objects, because each can take a timeout.</summary>
-    private const int UnavailableMax = 4;
+    /// <summary>FETCH gives up after this many reads without an answer, because each can take a timeout.</summary>
+    private const int OutagesMax = 4;
 
     /// <summary>Up to this many bytes before a section are read along with it, which saves a round trip.</summary>
     private const int SkippedOctetsMax = 64 * 1024;
@@ -49,7 +49,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     private int _next;
 
     /// <summary>The number of messages that could not be read.</summary>
-    private int _unavailable;
+    private int _outages;
 
     /// <summary>Messages before this position have already been looked up in the store's cache.</summary>
     private int _lookedUp;
@@ -66,7 +66,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     public bool IsAnyUnknown { get; private set; }
 
     /// <summary>True if a message was skipped because the database or its object is unavailable.</summary>
-    public bool IsAnyUnavailable => _unavailable > 0;
+    public bool IsAnyUnavailable { get; private set; }
 
     /// <summary>The UIDs of messages whose header was downgraded to US-ASCII; null if there are none.</summary>
     public List<uint>? Downgraded { get; private set; }
@@ -163,8 +163,8 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
                 return false;
             }
 
-            Skip(isInResponse, isObject: e.InnerException is ObjectStoreException);
-            if (e.IsObjectStoreDown() && _unavailable == 1 && _download is not { IsBegun: true })
+            Skip(isInResponse, e);
+            if (e.IsObjectStoreDown() && _outages == 1 && _download is not { IsBegun: true })
             {
                 await SkipPackedAsync().ConfigureAwait(false);
             }
@@ -183,7 +183,7 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     /// Leaves out the rest of a message that cannot be read, and all later ones if the database has failed. The command
     /// then ends with NO.
     /// </summary>
-    private void Skip(bool isInResponse, bool isObject)
+    private void Skip(bool isInResponse, StoreUnavailableException failure)
     {
         if (_download is { IsBegun: true })
         {
@@ -197,8 +197,14 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         }
 
         _sectionsLeft = 0;
-        _unavailable++;
-        var triesNextMessage = isObject && _unavailable < UnavailableMax;
+        IsAnyUnavailable = true;
+        if (failure.IsBodyUnreadable())
+        {
+            return;
+        }
+
+        _outages++;
+        var triesNextMessage = failure.IsObjectStoreDown() && _outages < OutagesMax;
         if (!triesNextMessage)
         {
             _next = fetch.Places.Length;

@@ -37,11 +37,14 @@ internal sealed class MessageSearch(
     /// The mailbox whose full-text index to use, or null. A body search also fills the index.
     /// </param>
     /// <param name="min">The minimum that is read from each message, whatever the search keys need.</param>
+    /// <param name="skipsUnreadable">
+    /// Leaves out the messages with a lasting fault. The result is then partial, so no client may be given it.
+    /// </param>
     /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
     /// <exception cref="TimeoutException">The deadline has passed.</exception>
     public async ValueTask<ImmutableArray<T>> FindAsync<T>(
         SearchKey.And keys, FolderView view, MailboxId? indexed, Func<int, SearchedMessage?, T> make,
-        SearchDeadline deadline, SearchDepth min = SearchDepth.View)
+        SearchDeadline deadline, SearchDepth min = SearchDepth.View, bool skipsUnreadable = false)
     {
         var found = ImmutableArray.CreateBuilder<T>();
         var depth = (SearchDepth)Math.Max((int)keys.Depth, (int)min);
@@ -63,8 +66,10 @@ internal sealed class MessageSearch(
         {
             foreach (var some in indexes.Chunk(MessageCache.LookupMax))
             {
-                await foreach (var (index, text) in isKept
-                    ? ReadHeadsAsync(view, some, ahead) : ReadTextsAsync(view, some, depth, ahead))
+                var texts = isKept
+                    ? ReadHeadsAsync(view, some, ahead, skipsUnreadable)
+                    : ReadTextsAsync(view, some, depth, ahead, skipsUnreadable);
+                await foreach (var (index, text) in texts)
                 {
                     await deadline.TakeTurnAsync().ConfigureAwait(false);
                     if (keys.Matches(view, index, deadline.Guard(text)))
@@ -139,7 +144,7 @@ internal sealed class MessageSearch(
     }
 
     private async IAsyncEnumerable<(int Place, SearchedMessage Text)> ReadHeadsAsync(
-        FolderView view, int[] indexes, TextsAhead ahead)
+        FolderView view, int[] indexes, TextsAhead ahead, bool skipsUnreadable)
     {
         var isLookedUp = false;
         for (var i = 0; i < indexes.Length; i++)
@@ -165,6 +170,10 @@ internal sealed class MessageSearch(
                         SearchDepth.Header)).ConfigureAwait(false)).ConfigureAwait(false);
                 text = head?.Searched;
             }
+            catch (StoreUnavailableException failure) when (skipsUnreadable && failure.IsFaultLasting())
+            {
+                continue;
+            }
             catch (StoreUnavailableException failure) when (failure.IsBodyLost())
             {
                 text = await ReadLostAsync(message, SearchDepth.Header).ConfigureAwait(false);
@@ -178,7 +187,7 @@ internal sealed class MessageSearch(
     }
 
     private async IAsyncEnumerable<(int Place, SearchedMessage Text)> ReadTextsAsync(
-        FolderView view, int[] indexes, SearchDepth depth, TextsAhead ahead)
+        FolderView view, int[] indexes, SearchDepth depth, TextsAhead ahead, bool skipsUnreadable)
     {
         for (var i = 0; i < indexes.Length; i++)
         {
@@ -189,6 +198,10 @@ internal sealed class MessageSearch(
                 text = await SearchedMessage.ReadAsync(
                     await ahead.OpenAsync(message, Wanted(view, indexes.Skip(i), depth)).ConfigureAwait(false), depth)
                     .ConfigureAwait(false);
+            }
+            catch (StoreUnavailableException failure) when (skipsUnreadable && failure.IsFaultLasting())
+            {
+                continue;
             }
             catch (StoreUnavailableException failure) when (failure.IsBodyLost())
             {

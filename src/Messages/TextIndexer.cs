@@ -144,7 +144,7 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, FolderUse
         return texts;
     }
 
-    /// <summary>Returns null for a deleted or lost message, which must not keep the others out of the index.</summary>
+    /// <summary>A deleted or unreadable message gives null, and must not keep the others out of the index.</summary>
     private static async ValueTask<SearchedMessage?> TryReadAsync(
         TextsAhead ahead, FolderMessage message, IEnumerable<BodyBeginning> wanted)
     {
@@ -153,7 +153,7 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, FolderUse
             var stored = await ahead.OpenAsync(message, wanted).ConfigureAwait(false);
             return await SearchedMessage.ReadAsync(stored, SearchDepth.Body).ConfigureAwait(false);
         }
-        catch (StoreUnavailableException failure) when (failure.IsBodyLost())
+        catch (StoreUnavailableException failure) when (failure.IsBodyUnreadable())
         {
             return null;
         }

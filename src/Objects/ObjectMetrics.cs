@@ -54,6 +54,10 @@ internal sealed class ObjectMetrics
         Observe(
             "packing.failing", null, () => PackingFailing,
             "1 from a failure to write or rewrite a pack until a pass of that job ends without one.");
+        Observe(
+            "suspected", "{body}", () => Suspected,
+            "Bodies that cannot be read, and whose loss is not confirmed. Counting stops at 100,000.");
+        Observe("lost", "{body}", () => Lost, "Bodies whose loss is confirmed. Counting stops at 100,000.");
         Observe("cache.size", "By", () => CacheOctets, "Size of the objects in this node's disk cache.");
 
         void Observe(string name, string? unit, Func<long?> value, string description) => meter.CreateObservableGauge(
@@ -79,6 +83,10 @@ internal sealed class ObjectMetrics
     public long? AwaitingDeletion { get; set; }
 
     public long? PackingFailing { get; set; }
+
+    public long? Suspected { get; set; }
+
+    public long? Lost { get; set; }
 
     public long? CacheOctets { get; set; }
 

@@ -39,8 +39,25 @@ internal static class SealedBodies
     public static bool MayBeObject(this IBodyStore bodies, long octets) =>
         octets > BodyLayout.HeadOctetsMax && bodies is ISealedBodies { IsInUse: true };
 
-    /// <summary>Returns true if a read failed because the body is missing or damaged, so a retry cannot help.</summary>
+    /// <summary>
+    /// Returns true if a read failed because the body's loss is confirmed. Only then may a client get something else in
+    /// place of the message (invariant I19).
+    /// </summary>
     public static bool IsBodyLost(this StoreUnavailableException failure) =>
+        failure.InnerException is ObjectStoreException { State: FaultState.Lost };
+
+    /// <summary>
+    /// Returns true if the body is lost, or has stayed unreadable while other bodies can be read. Work that only
+    /// derives something from the body may then go on without it.
+    /// </summary>
+    public static bool IsFaultLasting(this StoreUnavailableException failure) =>
+        failure.InnerException is ObjectStoreException { State: FaultState.Lasting or FaultState.Lost };
+
+    /// <summary>
+    /// Returns true if a read found this body missing or damaged, whether or not its loss is confirmed. Other bodies
+    /// are still worth trying.
+    /// </summary>
+    public static bool IsBodyUnreadable(this StoreUnavailableException failure) =>
         failure.InnerException is ObjectStoreException { Fault: not ObjectFault.Unavailable };
 
     /// <summary>Returns true if a read failed because the object store is down, while the database works.</summary>

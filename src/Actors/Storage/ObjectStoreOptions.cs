@@ -41,6 +41,12 @@ internal sealed record ObjectStoreOptions(ObjectStoreKind Kind)
     /// <summary>The most bytes per second for each of the jobs that write packs, on one node.</summary>
     public long PackRate { get; init; } = 8L << 20;
 
+    /// <summary>The time between two passes of the background audit, or zero if there is none.</summary>
+    public TimeSpan AuditInterval { get; init; } = TimeSpan.FromDays(7);
+
+    /// <summary>The bytes of mail that the background audit reads per second, or 0 if it only compares sizes.</summary>
+    public long AuditRate { get; init; }
+
     /// <summary>Names the bucket or the directory in messages.</summary>
     public string Location => Kind == ObjectStoreKind.S3 ? $"{Endpoint.TrimEnd('/')}/{Bucket}" : Directory;
 }

@@ -5,6 +5,8 @@ namespace MailCluster.Frontend.Options;
 /// <summary>Reads the settings for objects and sealed bodies in the section Store.</summary>
 internal static class ObjectOptions
 {
+    private const long AuditRateMin = 64 * 1024;
+
     public static StoreOptions AddTo(StoreOptions store, OptionReader reader)
     {
         var objects = reader.Section("Objects",
@@ -51,6 +53,13 @@ internal static class ObjectOptions
                 "BackupRetention", preset.BackupRetention, TimeSpan.Zero, TimeSpan.FromDays(3650),
                 "How long an object is kept after the database has stopped using it. A backup of the database "
                 + "restores whole for this long. Set it to at least the age of your oldest backup."),
+            AuditInterval = reader.Duration(
+                "AuditInterval", preset.AuditInterval, TimeSpan.Zero, TimeSpan.FromDays(365),
+                "The time between two passes of the background audit, which checks at most 20 objects a second. Keep "
+                + "it well below BackupRetention. 0 turns it off."),
+            AuditRate = reader.Size("AuditRate", preset.AuditRate, 0, long.MaxValue,
+                "The bytes of mail per second that the background audit downloads and authenticates, at least 64 KiB. "
+                + "With 0, it only compares the sizes of objects."),
             CacheSize = reader.Size("CacheSize", preset.CacheSize, 0, long.MaxValue,
                 "The size of this node's cache of objects, in objects-cache in the data directory. 0 turns it off."),
             PackAfter = reader.Duration("PackAfter", preset.PackAfter, TimeSpan.Zero, TimeSpan.FromDays(3650),
@@ -84,6 +93,11 @@ internal static class ObjectOptions
         if (options.Kind == ObjectStoreKind.None && options.PackAfter > TimeSpan.Zero && !reader.IsSet("Kind"))
         {
             reader.Fault("PackAfter", "0, because neither Bucket nor Directory is set");
+        }
+
+        if (options.AuditRate is > 0 and < AuditRateMin)
+        {
+            reader.Fault("AuditRate", "0, or at least 64 KiB");
         }
 
         if (options.Kind != ObjectStoreKind.S3)

@@ -28,6 +28,7 @@ internal static class BodyServices
         var storage = Create();
         await storage.StartAsync(store.Committer, CancellationToken.None);
         services.AddSingleton(_ => storage).AddJobs<BodyStorage>(static bodies => bodies.CreateJobs());
+        services.AddJobs<BodyStorage>(static bodies => bodies.Faults.CreateJobs());
         AddTrial(storage.Bucket);
         if (storage.Bucket is { } bucket)
         {

@@ -103,7 +103,7 @@ internal sealed class ProfileReader(IBodyStore bodies, string resultsName)
             var read = await bodies.ReadAsync(body, 0, message, cancellationToken);
             return read == message.Length ? message : null;
         }
-        catch (StoreUnavailableException failure) when (failure.IsBodyDeleted() || failure.IsBodyLost())
+        catch (StoreUnavailableException failure) when (failure.IsBodyDeleted() || failure.IsFaultLasting())
         {
             return null;
         }

@@ -28,10 +28,11 @@ internal sealed class ThreadKeys(MessageSearch search, MessageCache cache, IMail
         using var turn = new SearchTurn(search.Slots, tenant, time);
         try
         {
+            // A message with a lasting fault gets a thread of its own, or it would close the whole account for a day.
             var found = await search.FindAsync(
                 new([]), new(default, default, default, default, [], messages), null,
                 (index, text) => KeysOf(messages[index], text!), new(time, turn, CancellationToken.None),
-                SearchDepth.Header);
+                SearchDepth.Header, skipsUnreadable: true);
             return found.SelectMany(static keys => keys).ToLookup(static one => one.Body, static one => one.Key);
         }
         catch (TimeoutException)

@@ -43,7 +43,7 @@ internal sealed class SurrogateMaildrops(IMailStore store)
                     shown = await ShowAsync(entry, cancellationToken);
                 }
             }
-            catch (StoreUnavailableException failure) when (failure.IsBodyLost())
+            catch (StoreUnavailableException failure) when (failure.IsBodyUnreadable())
             {
                 unmeasured.Add(entry.Body);
             }

@@ -12,6 +12,9 @@ namespace MailCluster.Storage.ColdMail;
 /// <param name="isQuick">Only compares the sizes of objects, without reading them.</param>
 internal sealed class PackAudit(BodyStorage storage, bool isQuick, TimeProvider time)
 {
+    /// <inheritdoc cref="BodyWalk.RequestsPerSecond"/>
+    public long RequestsPerSecond { get; init; } = WalkPace.Unlimited;
+
     private ISqlEngine Engine => storage.Bodies.Rows.Engine;
 
     private FrameReader Frames => storage.Bodies.Reader.Frames;
@@ -20,22 +23,22 @@ internal sealed class PackAudit(BodyStorage storage, bool isQuick, TimeProvider 
     /// <exception cref="StoreUnavailableException">The database or the object store is unavailable.</exception>
     public async Task<WalkStep> StepAsync(long after, long octetsPerSecond, CancellationToken cancellationToken)
     {
-        var since = time.GetTimestamp();
-        var findings = new List<BodyFinding>();
-        var intact = 0L;
-        var octets = 0L;
-        while (time.GetElapsedTime(since) <= BodyWalk.StepTime && findings.Count < BodyWalk.FindingsPerStep)
+        var pace = new WalkPace(isQuick ? WalkPace.Unlimited : octetsPerSecond, RequestsPerSecond, time);
+        List<long> intact = [];
+        List<BodyFinding> findings = [];
+        while (!pace.IsStepOver && findings.Count < BodyWalk.FindingsPerStep)
         {
             var pack = await Engine.ReadAsync(session => PackRows.FindNextAsync(session, after), cancellationToken)
                 .ConfigureAwait(false);
             if (pack is null)
             {
-                return new(null, 1, intact, octets, findings);
+                return new(null, 1, intact, pace.Octets, findings);
             }
 
             after = pack.Id;
             var members = await Engine.ReadByIndexAsync(
                 session => PackRows.ListMembersAsync(session, pack), cancellationToken).ConfigureAwait(false);
+            await pace.AddAsync(0, 1, cancellationToken).ConfigureAwait(false);
 
             // If the pack is lost, each body's check awaits the same failure.
             var frames = ReadAsync(pack, cancellationToken);
@@ -44,22 +47,15 @@ internal sealed class PackAudit(BodyStorage storage, bool isQuick, TimeProvider 
                 var results = await Task.WhenAll(some.Select(member => TryAsync(member, frames, cancellationToken)))
                     .ConfigureAwait(false);
                 findings.AddRange(results.Select(static result => result.Finding).OfType<BodyFinding>());
-                intact += results.Count(static result => result.IsIntact);
-                octets += some.Sum(static member => member.Octets);
-                await PaceAsync(since, isQuick ? 0 : (double)octets / octetsPerSecond, cancellationToken)
+                intact.AddRange(some.Where((_, index) => results[index].IsIntact).Select(static one => one.Body));
+                var objects = some.Count(static member => member.Name is not null);
+                await pace.AddAsync(some.Sum(static member => member.Octets), objects, cancellationToken)
                     .ConfigureAwait(false);
             }
         }
 
         var position = await storage.Bodies.Rows.PositionAsync("pack", after, cancellationToken).ConfigureAwait(false);
-        return new(after, position, intact, octets, findings);
-    }
-
-    /// <summary>Waits until the step has taken these seconds.</summary>
-    private Task PaceAsync(long since, double seconds, CancellationToken cancellationToken)
-    {
-        var ahead = TimeSpan.FromSeconds(seconds) - time.GetElapsedTime(since);
-        return ahead > TimeSpan.Zero ? Task.Delay(ahead, time, cancellationToken) : Task.CompletedTask;
+        return new(after, position, intact, pace.Octets, findings);
     }
 
     /// <summary>Returns the bytes of the pack. A quick audit gets none.</summary>
@@ -121,7 +117,8 @@ internal sealed class PackAudit(BodyStorage storage, bool isQuick, TimeProvider 
         }
         catch (CryptographicException failure)
         {
-            throw new ObjectStoreException(ObjectFault.Damaged, $"Its row is damaged: {failure.Message}", failure);
+            throw ObjectStoreException.OfDatabase(
+                ObjectFault.Damaged, $"Its row is damaged: {failure.Message}", failure);
         }
     }
 

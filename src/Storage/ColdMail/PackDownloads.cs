@@ -22,5 +22,9 @@ internal static class PackDownloads
         return content.GetBuffer().AsMemory(0, (int)content.Length);
     }
 
-    public static ObjectStoreException Missing(string name) => new(ObjectFault.Missing, $"The pack {name} is missing.");
+    public static ObjectStoreException Missing(string name) =>
+        ObjectStoreException.OfObject(ObjectFault.Missing, name, $"The pack {name} is missing.");
+
+    public static ObjectStoreException Truncated(string name) =>
+        ObjectStoreException.OfObject(ObjectFault.Damaged, name, $"The pack {name} is truncated.");
 }

@@ -32,8 +32,8 @@ internal sealed record PackPlace(string Name, long PackOctets, int Start, int Oc
         }
         catch (CryptographicException failure)
         {
-            throw new ObjectStoreException(
-                ObjectFault.Damaged, $"Its part of the pack {Name} cannot be decrypted: {failure.Message}", failure);
+            var problem = $"Its part of the pack {Name} cannot be decrypted: {failure.Message}";
+            throw ObjectStoreException.OfObject(ObjectFault.Damaged, Name, problem, failure);
         }
     }
 
@@ -44,7 +44,7 @@ internal sealed record PackPlace(string Name, long PackOctets, int Start, int Oc
     {
         if (End > rangeStart + range.Length)
         {
-            throw new ObjectStoreException(ObjectFault.Damaged, $"The pack {Name} is truncated.");
+            throw PackDownloads.Truncated(Name);
         }
 
         return range.Slice((int)(Start - rangeStart), Octets);

@@ -160,7 +160,7 @@ internal sealed class PackReader(
             ?? throw PackDownloads.Missing(place.Name);
         if (file.Length != place.PackOctets)
         {
-            throw new ObjectStoreException(ObjectFault.Damaged, $"The pack {place.Name} is truncated.");
+            throw PackDownloads.Truncated(place.Name);
         }
     }
 

@@ -1,6 +1,7 @@
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Storage.ObjectStorage;
+using MailCluster.Storage.Repair;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.ColdMail;
@@ -55,7 +56,10 @@ internal sealed class PackRewriter(ISqlEngine engine, PackWriter writer, TimePro
             if (await FindAsync(pack.Id, cancellationToken).ConfigureAwait(false) is not null)
             {
                 _lost.Set(pack.Id, true);
-                BodyLog.Lost(log, $"A pack cannot be rewritten. {failure.Message}");
+                BodyLog.NotRewritten(log, failure.Message);
+                _ = await engine.WriteBookkeepingAsync(
+                    session => BodyFaults.RecordPackAsync(session, pack.Id, failure, time.GetUtcNow()),
+                    cancellationToken).ConfigureAwait(false);
             }
 
             return false;

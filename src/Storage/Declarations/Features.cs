@@ -26,7 +26,7 @@ internal static class Features
         // Bodies and their indexes. They are deleted when no message refers to them.
         "body", "body_chunk", "body_tail", "body_store", "body_walk", "staged", "unreferenced", "sealed_frame",
         "loose_object", "unmoved_body", "pack", "packed_body", "message_cache", "text_index", "text_removal",
-        "replaced_pack",
+        "replaced_pack", "body_fault",
 
         // Triggers and jobs derive these from other tables.
         "counter", "usage_total", "merged_usage", "host_usage", "host_size", "changed_domain", "certificate_checksum",

@@ -34,4 +34,20 @@ internal static partial class BodyLog
     [LoggerMessage(
         4908, LogLevel.Warning, "The body of message {Body:X} cannot be read, so it is not packed: {Problem}")]
     public static partial void NotPacked(ILogger log, long body, string problem);
+
+    [LoggerMessage(
+        4910, LogLevel.Warning,
+        "The body of message {Body:X} cannot be read. {Problem} Clients get a temporary error while it is checked.")]
+    public static partial void Suspected(ILogger log, long body, string problem);
+
+    [LoggerMessage(
+        4911, LogLevel.Error,
+        "The body of message {Body:X} now counts as lost. {Problem} Clients get a notice until it is repaired.")]
+    public static partial void Confirmed(ILogger log, long body, string problem);
+
+    [LoggerMessage(4912, LogLevel.Warning, "A pack cannot be rewritten, and its messages are checked. {Problem}")]
+    public static partial void NotRewritten(ILogger log, string problem);
+
+    [LoggerMessage(4913, LogLevel.Information, "The background audit has checked the whole object store.")]
+    public static partial void Audited(ILogger log);
 }

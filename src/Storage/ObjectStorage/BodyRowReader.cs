@@ -3,6 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 using MailCluster.Shared;
 using MailCluster.Storage.ColdMail;
+using MailCluster.Storage.Repair;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.ObjectStorage;
@@ -11,7 +12,8 @@ namespace MailCluster.Storage.ObjectStorage;
 /// Reads bodies in any form, with one query for a small one. A body can change its form between two queries, so a read
 /// that misses a chunk or a frame starts once more from the row.
 /// </summary>
-internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvider time, ILogger log)
+internal sealed class BodyRowReader(
+    BodyRows rows, FrameReader frames, FailedReads failedReads, TimeProvider time, ILogger log)
 {
     /// <summary>The opened descriptors of the large bodies that are being read, at about 17 KiB each.</summary>
     private readonly BoundedCache<long, (SealedBody Body, string Name)> _open = new(256, TimeSpan.FromMinutes(1), time);
@@ -23,6 +25,9 @@ internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvi
     private readonly BoundedCache<long, (long Start, long End)> _damaged = new(4096, TimeSpan.FromDays(1), time);
 
     public FrameReader Frames => frames;
+
+    public static ObjectStoreException MissingChunk() =>
+        ObjectStoreException.OfDatabase(ObjectFault.Missing, "One of its chunks is missing in the database.");
 
     public async ValueTask<int> ReadAsync(
         long body, long offset, Memory<byte> destination, CancellationToken cancellationToken)
@@ -112,6 +117,7 @@ internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvi
         }
         catch (ObjectStoreException failure)
         {
+            // The message is not committed yet, so its sender is told to try again, and no fault is recorded.
             throw Report(row, failure);
         }
     }
@@ -136,9 +142,9 @@ internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvi
 
             var now = failure.Fault != ObjectFault.Missing ? row
                 : await FindAsync(row.Id, offset, destination.Length, cancellationToken).ConfigureAwait(false);
-            if (now.IsSealed == row.IsSealed && now.Name == row.Name && now.Pack == row.Pack)
+            if (now.IsAtPlaceOf(row))
             {
-                throw Report(row, failure);
+                throw Report(row, await JudgeAsync(row, failure, cancellationToken).ConfigureAwait(false));
             }
 
             return await ReadAsync(now, offset, destination, cancellationToken).ConfigureAwait(false);
@@ -190,7 +196,7 @@ internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvi
                 .ConfigureAwait(false);
             if (part is not { Length: > 0 })
             {
-                throw new ObjectStoreException(ObjectFault.Missing, "One of its chunks is missing in the database.");
+                throw MissingChunk();
             }
 
             part.CopyTo(destination[done..]);
@@ -200,19 +206,29 @@ internal sealed class BodyRowReader(BodyRows rows, FrameReader frames, TimeProvi
         return wanted;
     }
 
-    private StoreUnavailableException Report(BodyRow row, ObjectStoreException failure)
+    private async ValueTask<ObjectStoreException> JudgeAsync(
+        BodyRow row, ObjectStoreException failure, CancellationToken cancellationToken)
     {
-        var isInBucket = row.Pack is not null || (row.Name is { } name && !ObjectNames.IsInDatabase(name));
-        if (failure.Fault == ObjectFault.Missing && isInBucket
-            && frames.State is { IsChecked: false, Problem: { } doubt })
+        if (failure.Fault == ObjectFault.Unavailable)
         {
-            // An object is not lost if this is the wrong bucket, or one that is still being copied back.
-            failure = new(ObjectFault.Unavailable, $"{failure.Message} {doubt}", failure);
+            return failure;
         }
 
+        var isMissingObject = failure is { Fault: ObjectFault.Missing, Place.Length: > 0 };
+        if (isMissingObject && frames.State is { IsChecked: false, Problem: { } doubt })
+        {
+            // The object is not even suspected if this is the wrong bucket, or one that is still being copied back.
+            return new(ObjectFault.Unavailable, $"{failure.Message} {doubt}", failure);
+        }
+
+        return await failedReads.JudgeAsync(row, failure, cancellationToken).ConfigureAwait(false);
+    }
+
+    private StoreUnavailableException Report(BodyRow row, ObjectStoreException failure)
+    {
         var problem = FormattableString.Invariant($"The body of message {row.Id:X} cannot be read. {failure.Message}");
         frames.Metrics?.ReadFailed(failure.Fault);
-        if (failure.Fault != ObjectFault.Unavailable)
+        if (failure.State == FaultState.Lost)
         {
             BodyLog.Lost(log, problem);
         }

@@ -13,6 +13,9 @@ internal sealed record BodyRow(long Id, long Octets, bool IsSealed, int HeadOcte
 
     /// <summary>If it is set, the head is only the header of the descriptor.</summary>
     public PackPlace? Pack { get; init; }
+
+    /// <summary>Returns false if the body has been moved between the two reads of its row.</summary>
+    public bool IsAtPlaceOf(BodyRow other) => IsSealed == other.IsSealed && Name == other.Name && Pack == other.Pack;
 }
 
 /// <summary>The form in which a body is stored.</summary>

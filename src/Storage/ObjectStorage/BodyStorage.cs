@@ -3,6 +3,7 @@ using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
+using MailCluster.Storage.Repair;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.ObjectStorage;
@@ -54,6 +55,8 @@ internal sealed class BodyStorage : IDisposable
         Unmoved = new(engine, time);
         Mover = new(bodies, _writer, settings.SealsAll, metrics, time);
         _sealer = new(engine, _writer, Unmoved, settings.SealsAll, metrics, time, log);
+        Faults = new(this, time);
+        bodies.FailedReads.Recorded += Faults.Wake;
     }
 
     public SealedBodyStore Bodies { get; }
@@ -66,6 +69,8 @@ internal sealed class BodyStorage : IDisposable
     public UnmovedBodies Unmoved { get; }
 
     public BodyMover Mover { get; }
+
+    public FaultJobs Faults { get; }
 
     /// <summary>The requests for packs that were started ahead of their reads.</summary>
     public PendingWork Prefetches { get; } = new();
@@ -169,6 +174,7 @@ internal sealed class BodyStorage : IDisposable
 
     public void Dispose()
     {
+        Bodies.FailedReads.Recorded -= Faults.Wake;
         _sealer.Dispose();
         Bucket?.Objects.Dispose();
     }

@@ -5,9 +5,12 @@ namespace MailCluster.Storage.ObjectStorage;
 
 /// <param name="Next">The id after which the next step continues, or null at the end.</param>
 /// <param name="Position">How far the walk has come, from 0 to 1.</param>
-/// <param name="Bodies">The number of bodies that were moved or checked in this step.</param>
+/// <param name="Done">The bodies that this step has moved or found intact.</param>
 internal sealed record WalkStep(
-    long? Next, double Position, long Bodies, long Octets, IReadOnlyList<BodyFinding> Findings);
+    long? Next, double Position, IReadOnlyList<long> Done, long Octets, IReadOnlyList<BodyFinding> Findings)
+{
+    public long Bodies => Done.Count;
+}
 
 /// <summary>
 /// Moves or checks all bodies in the order of their ids, in steps of a few seconds. It keeps no state between steps,
@@ -18,9 +21,10 @@ internal sealed class BodyWalk(BodyStorage storage, TimeProvider time)
     public const int ParallelBodies = 4;
     public const int FindingsPerStep = 100;
 
-    public static readonly TimeSpan StepTime = TimeSpan.FromSeconds(2);
-
     private const long BodiesPerPage = 1000;
+
+    /// <summary>Limits the requests of an audit. See <see cref="WalkPace"/>.</summary>
+    public long RequestsPerSecond { get; init; } = WalkPace.Unlimited;
 
     private BodyRows Rows => storage.Bodies.Rows;
 
@@ -34,7 +38,7 @@ internal sealed class BodyWalk(BodyStorage storage, TimeProvider time)
     /// <param name="isQuick">Only compares the sizes of objects, without reading them.</param>
     public Task<WalkStep> AuditAsync(bool isQuick, long after, long octetsPerSecond, CancellationToken stop) =>
         StepAsync(
-            after, isQuick ? long.MaxValue : octetsPerSecond,
+            after, isQuick ? WalkPace.Unlimited : octetsPerSecond,
             body => !body.IsPacked && (isQuick ? body.Name is not null : body.IsSealed),
             body => CheckAsync(body, isQuick, stop), stop);
 
@@ -71,25 +75,27 @@ internal sealed class BodyWalk(BodyStorage storage, TimeProvider time)
         long after, long octetsPerSecond, Func<BodyForm, bool> isWanted, Func<BodyForm, Task<bool>> work,
         CancellationToken cancellationToken)
     {
-        var (since, bodies, octets, findings) = (time.GetTimestamp(), 0L, 0L, new List<BodyFinding>());
+        var pace = new WalkPace(octetsPerSecond, RequestsPerSecond, time);
+        List<long> done = [];
+        List<BodyFinding> findings = [];
         while (!IsOver())
         {
             var page = await Rows.ListFormsAsync(after, BodiesPerPage, cancellationToken).ConfigureAwait(false);
             if (page.IsEmpty)
             {
-                return new(null, 1, bodies, octets, findings);
+                return new(null, 1, done, pace.Octets, findings);
             }
 
             after = page[^1].Id;
+            await pace.AddAsync(0, 1, cancellationToken).ConfigureAwait(false);
             foreach (var some in page.Where(isWanted).Chunk(ParallelBodies))
             {
                 var results = await Task.WhenAll(some.Select(body => Task.Run(() => TryAsync(body), cancellationToken)))
                     .ConfigureAwait(false);
                 findings.AddRange(results.Select(static result => result.Finding).OfType<BodyFinding>());
-                bodies += results.Count(static result => result.IsDone);
-                octets += some.Sum(static body => body.Octets);
-                var ahead = TimeSpan.FromSeconds((double)octets / octetsPerSecond) - time.GetElapsedTime(since);
-                await Task.Delay(ahead > TimeSpan.Zero ? ahead : default, time, cancellationToken)
+                done.AddRange(some.Where((_, index) => results[index].IsDone).Select(static body => body.Id));
+                var objects = some.Count(static body => body.Name is not null);
+                await pace.AddAsync(some.Sum(static body => body.Octets), objects, cancellationToken)
                     .ConfigureAwait(false);
                 if (IsOver())
                 {
@@ -100,9 +106,9 @@ internal sealed class BodyWalk(BodyStorage storage, TimeProvider time)
         }
 
         var position = await Rows.PositionAsync("body", after, cancellationToken).ConfigureAwait(false);
-        return new(after, position, bodies, octets, findings);
+        return new(after, position, done, pace.Octets, findings);
 
-        bool IsOver() => time.GetElapsedTime(since) > StepTime || findings.Count >= FindingsPerStep;
+        bool IsOver() => pace.IsStepOver || findings.Count >= FindingsPerStep;
 
         async Task<(bool IsDone, BodyFinding? Finding)> TryAsync(BodyForm body)
         {
@@ -110,10 +116,10 @@ internal sealed class BodyWalk(BodyStorage storage, TimeProvider time)
             {
                 return (await work(body).ConfigureAwait(false), null);
             }
-            catch (StoreUnavailableException failure) when (
-                failure.InnerException is ObjectStoreException { Fault: not ObjectFault.Unavailable } lost)
+            catch (StoreUnavailableException failure) when (failure.IsBodyUnreadable())
             {
-                var finding = await BodyFinding.OfAsync(Rows.Engine, body, lost, cancellationToken)
+                var fault = (ObjectStoreException)failure.InnerException!;
+                var finding = await BodyFinding.OfAsync(Rows.Engine, body, fault, cancellationToken)
                     .ConfigureAwait(false);
                 return (false, finding);
             }

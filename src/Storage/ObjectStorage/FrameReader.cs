@@ -28,15 +28,19 @@ internal sealed class FrameReader(
 
     public IObjectStore Objects => objects ?? throw NoObjectStore();
 
-    /// <summary>Opens a body from its row, and tells a discarded key from one that only this node lacks.</summary>
     public async ValueTask<SealedBody> OpenAsync(BodyRow row, CancellationToken cancellationToken)
+    {
+        await RequireKeyAsync(cancellationToken).ConfigureAwait(false);
+        return await OpenAsync(row.Id, row.Head, row.Pack, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Throws if the master key was discarded, but not if only this node lacks it.</summary>
+    public async ValueTask RequireKeyAsync(CancellationToken cancellationToken)
     {
         if (!keys.HasKey && await IsKeyDiscardedAsync(cancellationToken).ConfigureAwait(false))
         {
-            throw new ObjectStoreException(ObjectFault.Damaged, "Its master key was discarded.");
+            throw ObjectStoreException.OfDatabase(ObjectFault.Damaged, "Its master key was discarded.");
         }
-
-        return await OpenAsync(row.Id, row.Head, row.Pack, cancellationToken).ConfigureAwait(false);
     }
 
     /// <param name="head">The descriptor, or only its header if the body is packed.</param>
@@ -59,7 +63,7 @@ internal sealed class FrameReader(
         }
         catch (CryptographicException failure)
         {
-            throw new ObjectStoreException(
+            throw ObjectStoreException.OfDatabase(
                 ObjectFault.Damaged, $"Its row cannot be decrypted: {failure.Message}", failure);
         }
     }
@@ -121,12 +125,15 @@ internal sealed class FrameReader(
 
     private static void CheckSize(long expected, string name, long? size)
     {
+        if (size is null)
+        {
+            throw ObjectStoreException.OfObject(ObjectFault.Missing, name, $"The object {name} is missing.");
+        }
+
         if (size != expected)
         {
-            throw size is null ? new ObjectStoreException(ObjectFault.Missing, $"The object {name} is missing.")
-                : new ObjectStoreException(
-                    ObjectFault.Damaged,
-                    FormattableString.Invariant($"The object {name} has {size} bytes instead of {expected}."));
+            var problem = FormattableString.Invariant($"The object {name} has {size} bytes instead of {expected}.");
+            throw ObjectStoreException.OfObject(ObjectFault.Damaged, name, problem);
         }
     }
 
@@ -138,7 +145,10 @@ internal sealed class FrameReader(
         }
         catch (CryptographicException failure)
         {
-            throw new ObjectStoreException(ObjectFault.Damaged, $"The object {name} has been altered.", failure);
+            var problem = $"The object {name} has been altered.";
+            throw ObjectNames.IsInDatabase(name)
+                ? ObjectStoreException.OfDatabase(ObjectFault.Damaged, problem, failure)
+                : ObjectStoreException.OfObject(ObjectFault.Damaged, name, problem, failure);
         }
     }
 
@@ -242,7 +252,7 @@ internal sealed class FrameReader(
 
     private async ValueTask<byte[]> FindInDatabaseAsync(string name, int frame, CancellationToken cancellationToken) =>
         await rows.FindFrameAsync(name, frame, cancellationToken).ConfigureAwait(false)
-            ?? throw new ObjectStoreException(ObjectFault.Missing, $"A frame of {name} is missing in the database.");
+        ?? throw ObjectStoreException.OfDatabase(ObjectFault.Missing, $"A frame of {name} is missing in the database.");
 
     /// <param name="Offset">Where the wanted bytes start in the opened frame.</param>
     private readonly record struct FramePart(

@@ -13,6 +13,8 @@ internal static class ObjectNames
 
     public static bool IsInDatabase(string name) => name.StartsWith(DatabasePrefix, StringComparison.Ordinal);
 
+    public static bool IsPack(string name) => name.Contains("-pack-", StringComparison.Ordinal);
+
     /// <param name="store">The id of the store. Two stores never share a name, even in one bucket.</param>
     public static string PrefixOf(string store) => $"{store}/bodies/";
 

@@ -2,6 +2,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.ColdMail;
+using MailCluster.Storage.Repair;
 using MailCluster.Storage.Secrets;
 using Microsoft.Extensions.Logging;
 
@@ -33,6 +34,8 @@ internal sealed class SealedBodyStore(
 
     public RunningDownloads Downloads { get; } = new(rows, unreferencedFor, time);
 
+    public FailedReads FailedReads { get; } = new(rows.Engine, time, log);
+
     public SecretProtector Secrets => secrets;
 
     public InlineSealer Inline => inline;
@@ -40,8 +43,11 @@ internal sealed class SealedBodyStore(
     /// <summary>Using it switches all reads to it.</summary>
     public BodyRowReader Reader => _reader ?? StartReader();
 
-    public void Use(FrameReader frames, LocalStaging? staging) =>
-        (_reader, _staging) = (new(rows, frames, time, log), staging);
+    public void Use(FrameReader frames, LocalStaging? staging)
+    {
+        _reader = new(rows, frames, FailedReads, time, log);
+        _staging = staging;
+    }
 
     public BodyId NextId() => plain.NextId();
 
@@ -127,8 +133,11 @@ internal sealed class SealedBodyStore(
                 | await LooseObjects.DeleteFramesAsync(session).ConfigureAwait(false),
             cancellationToken).ConfigureAwait(false);
 
-    private BodyRowReader StartReader() =>
-        Interlocked.CompareExchange(ref _reader, new(rows, new(rows, new(secrets)), time, log), null) ?? _reader!;
+    private BodyRowReader StartReader()
+    {
+        var reader = new BodyRowReader(rows, new(rows, new(secrets)), FailedReads, time, log);
+        return Interlocked.CompareExchange(ref _reader, reader, null) ?? reader;
+    }
 
     private ValueTask<int> OrSealedAsync<TRead>(
         ValueTask<int> reading, TRead read, Func<SealedBodyStore, TRead, ValueTask<int>> again) =>

@@ -195,7 +195,9 @@ internal sealed class OutboundRun : IDisposable
 
             if (run.SealedFailure is var (readable, fault) && offset + destination.Length > readable)
             {
-                throw new StoreUnavailableException("The body cannot be read.", new ObjectStoreException(fault, ""));
+                var state = fault == ObjectFault.Unavailable ? default : FaultState.Lost;
+                var failure = new ObjectStoreException(fault, "") { State = state };
+                throw new StoreUnavailableException("The body cannot be read.", failure);
             }
 
             var part = run.Text.AsMemory((int)offset, Math.Min(destination.Length, run.Text.Length - (int)offset));

@@ -51,7 +51,8 @@ internal sealed class StoredMessages : IBodyStore
         FailIfUnavailable(body);
         if (body == Lost)
         {
-            throw new StoreUnavailableException("It is lost.", new ObjectStoreException(ObjectFault.Missing, ""));
+            throw new StoreUnavailableException(
+                "It is lost.", ObjectStoreException.OfDatabase(ObjectFault.Missing, ""));
         }
 
         if (_removed.Contains(body))

@@ -61,6 +61,7 @@ public sealed class LostMessageTests : IAsyncLifetime
         _object = Directory.GetFiles(bucket, "*", SearchOption.AllDirectories)
             .Single(file => file.Contains("/bodies/", StringComparison.Ordinal));
         File.Move(_object, Moved);
+        await CommandRun.ToAsync(_node, "store", "audit", "--confirm-losses");
     }
 
     public async ValueTask DisposeAsync()

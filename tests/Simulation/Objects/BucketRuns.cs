@@ -10,7 +10,7 @@ internal static class BucketRuns
     private static readonly string[] Tables =
     [
         "body", "body_store", "counter", "history", "id_block", "loose_object", "message_cache", "pack",
-        "replaced_pack",
+        "replaced_pack", "body_fault",
     ];
 
     /// <summary>Each run copies the database dozens of times, so it keeps only the tables that the runs use.</summary>

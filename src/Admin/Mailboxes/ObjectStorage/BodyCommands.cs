@@ -96,31 +96,55 @@ internal sealed class BodyCommands(Terminal terminal)
         {
             Description = "Has orphaned objects deleted after Store.Objects.BackupRetention",
         };
+        var repair = new Option<bool>("--repair")
+        {
+            Description = "Repairs unreadable messages from their earlier places in the bucket",
+        };
+        var confirm = new Option<bool>("--confirm-losses")
+        {
+            Description = "Repairs like --repair, and records the rest as lost, so that clients get notices instead",
+        };
         var command = new Command(
             "audit", "Finds missing, damaged and orphaned objects. The exit status is 1 if mail is missing or damaged.")
         {
-            quick, delete, _rate, _restart,
+            quick, delete, repair, confirm, _rate, _restart,
         };
-        command.SetExamples("store audit", "store audit --quick --delete-orphans");
+        command.SetExamples("store audit", "store audit --quick --delete-orphans", "store audit --repair");
         command.SetAction(async (arguments, cancellationToken) =>
         {
             var query = new UrlQuery("store/audit").Add("quick", arguments.GetValue(quick) ? "true" : null)
-                .Add("deleteOrphans", arguments.GetValue(delete) ? "true" : null);
-            var all = await RunAsync(arguments, "Checking", query, cancellationToken);
-            var (missing, damaged, orphaned) = (Count("missing"), Count("damaged"), Count("orphaned"));
-            Report(
-                arguments, all,
-                Invariant($"Intact: {all.Bodies:N0}. Missing: {missing:N0}. Damaged: {damaged:N0}. ")
-                + Invariant($"Orphaned: {orphaned:N0}."));
-            if (missing + damaged > 0)
-            {
-                throw new CommandException(
-                    ExitCode.Refused, "Some mail cannot be read. Put its objects back from a copy of the bucket.");
-            }
-
-            int Count(string kind) => all.Findings.Count(finding => finding.Kind == kind);
+                .Add("deleteOrphans", arguments.GetValue(delete) ? "true" : null)
+                .Add("repair", arguments.GetValue(repair) ? "true" : null)
+                .Add("confirmLosses", arguments.GetValue(confirm) ? "true" : null);
+            ReportAudit(arguments, await RunAsync(arguments, "Checking", query, cancellationToken));
         });
         return command;
+    }
+
+    private void ReportAudit(ParseResult arguments, StoreStepView all)
+    {
+        var missing = Count("missing");
+        var damaged = Count("damaged");
+        var repaired = Count("repaired");
+        var summary = Invariant($"Intact: {all.Bodies:N0}. Missing: {missing:N0}. Damaged: {damaged:N0}. ")
+            + Invariant($"Orphaned: {Count("orphaned"):N0}.");
+        Report(arguments, all, repaired == 0 ? summary : Invariant($"{summary} Repaired: {repaired:N0}."));
+        if (missing + damaged == 0)
+        {
+            return;
+        }
+
+        var advice = "Some mail cannot be read. Put its objects back from a copy of the bucket.";
+        var suspected = all.Findings.Count(static finding => finding.Status == "suspected");
+        if (suspected > 0)
+        {
+            advice += Invariant($" Clients get temporary errors for {suspected:N0} of these messages. ")
+                + "Those count as lost after 24 hours, or at once with --confirm-losses.";
+        }
+
+        throw new CommandException(ExitCode.Refused, advice);
+
+        int Count(string kind) => all.Findings.Count(finding => finding.Kind == kind);
     }
 
     private Command Claim()
@@ -155,6 +179,13 @@ internal sealed class BodyCommands(Terminal terminal)
             ["Kept for backups", Invariant($"{store.AwaitingDeletion}")],
             .. PackText.Rows(store.Packing),
         ], "");
+        if (store.Suspected + store.Lost > 0)
+        {
+            terminal.Line(
+                Invariant($"Warning: {store.Suspected + store.Lost:N0} bodies cannot be read, and {store.Lost:N0} of ")
+                + "them count as lost. \"mailcluster store audit\" lists them.");
+        }
+
         if (store.Advice is { } advice)
         {
             terminal.Line($"Warning: {advice}");

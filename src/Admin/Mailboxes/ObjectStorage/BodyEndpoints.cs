@@ -25,14 +25,21 @@ internal static class BodyEndpoints
             .Describe("moveBodies", "Moves stored bodies to the object store or to the database", 409)
             .WithDescription($"\"to\" is objects or database. {InSteps}");
         api.MapPost("/store/audit",
-                (string? after, bool? resume, bool? quick, bool? deleteOrphans, long? rate, Caller caller,
-                    BodyOperations bodies, CancellationToken cancel) => bodies.AuditAsync(
-                        caller, new(after, resume == true), new(quick == true, deleteOrphans == true, rate), cancel)
-                        .OkAsync())
+                (string? after, bool? resume, bool? quick, bool? deleteOrphans, long? rate, bool? repair,
+                    bool? confirmLosses, Caller caller, BodyOperations bodies, CancellationToken cancel) =>
+                {
+                    var request = new StoreAuditRequest(quick == true, deleteOrphans == true, rate)
+                    {
+                        Repairs = repair == true,
+                        ConfirmsLosses = confirmLosses == true,
+                    };
+                    return bodies.AuditAsync(caller, new(after, resume == true), request, cancel).OkAsync();
+                })
             .Describe("auditBodies", "Finds missing, damaged and orphaned objects", 409)
             .WithDescription(
                 $"{InSteps} \"quick\" only compares sizes. \"deleteOrphans\" has orphans deleted after "
-                + "Store.Objects.BackupRetention.");
+                + "Store.Objects.BackupRetention. \"repair\" repairs unreadable bodies from their earlier places. "
+                + "\"confirmLosses\" does so too, and records the rest as lost.");
         api.MapPost("/store/claim",
                 (bool? force, Caller caller, BodyOperations bodies, CancellationToken cancel) =>
                     bodies.ClaimAsync(caller, force == true, cancel).OkAsync())

@@ -13,7 +13,9 @@ internal sealed record StoreView(
     [property: Description("Bodies that wait in the database to become objects, up to 100,000")] long Unmoved,
     [property: Description("Unused objects that are kept for backups, up to 100,000")] long AwaitingDeletion,
     [property: Description("What to change in the bucket's versioning or lifecycle rules")] string? Advice = null,
-    [property: Description("The packs of cold mail")] PackingView? Packing = null);
+    [property: Description("The packs of cold mail")] PackingView? Packing = null,
+    [property: Description("Unreadable bodies whose loss is not confirmed, up to 100,000")] long Suspected = 0,
+    [property: Description("Bodies whose loss is confirmed, up to 100,000")] long Lost = 0);
 
 internal sealed record PackingView(
     [property: Description("This node's job: off, upgrading, paused, failing, running or idle")] string State,
@@ -26,11 +28,12 @@ internal sealed record PackingView(
     [property: Description("The part of that size that belongs to existing bodies")] long LiveBytes);
 
 internal sealed record StoreFindingView(
-    [property: Description("missing, damaged or orphaned")] string Kind,
+    [property: Description("missing, damaged or orphaned; with \"repair\" also repaired")] string Kind,
     [property: Description("The id of the message, as in the trace. Null for an orphan")] string? Message,
     [property: Description("The name of the object")] string? Name,
     string Problem,
-    [property: Description("Up to ten of the users who have the message")] IReadOnlyList<string> Mailboxes);
+    [property: Description("Up to ten of the users who have the message")] IReadOnlyList<string> Mailboxes,
+    [property: Description("In an audit: suspected, lost or repaired. Null for an orphan")] string? Status = null);
 
 internal sealed record StoreStepView(
     [property: Description("Pass it as \"after\" to continue. Null when the work is done")] string? Next,

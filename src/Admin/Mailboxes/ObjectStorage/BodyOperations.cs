@@ -4,12 +4,18 @@ using MailCluster.Admin.Mailboxes.ColdMail;
 using MailCluster.Admin.Operations;
 using MailCluster.Storage.ColdMail;
 using MailCluster.Storage.ObjectStorage;
+using MailCluster.Storage.Repair;
 using MailCluster.Storage.Stores.Access;
 
 namespace MailCluster.Admin.Mailboxes.ObjectStorage;
 
 /// <param name="Rate">Bytes of mail per second, or null for the default.</param>
-internal sealed record StoreAuditRequest(bool IsQuick, bool DeletesOrphans, long? Rate);
+internal sealed record StoreAuditRequest(bool IsQuick, bool DeletesOrphans, long? Rate)
+{
+    public bool Repairs { get; init; }
+
+    public bool ConfirmsLosses { get; init; }
+}
 
 /// <summary>Shows, moves and audits the stored message bodies of all tenants.</summary>
 internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, AuditLog log, TimeProvider time)
@@ -20,14 +26,13 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
 
     private const long DefaultRate = 20 * 1024 * 1024;
 
-    /// <summary>Starts the position of an audit that has checked the other bodies and is checking the packs.</summary>
-    private const string InPacks = "packs:";
-
     /// <summary>Starts the position of an audit that has checked all bodies and is listing the bucket.</summary>
     private const string Listing = "objects:";
 
     private static readonly Refusal NoObjects =
         Refusal.Conflict("No object store", "Store.Objects is not set on this node.");
+
+    private static readonly Refusal BadPosition = Refusal.Invalid("The position", "Use the \"next\" of the last step.");
 
     private readonly BodyWalk _walk = new(storage, time);
     private readonly SavedWalks _saved = new(storage.Bodies.Rows.Engine, time);
@@ -51,10 +56,11 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
             advice = await bucket.Objects.AdviseAsync(cancellationToken);
         }
 
+        var faults = await storage.Faults.CountAsync(cancellationToken);
         return new StoreView(
             kind.ToString().ToLowerInvariant(), bucket?.Options.Location, bucket?.State.IsWritable == true,
             bucket?.State.Problem, storage.Settings.SealsAll, unmoved, released, advice,
-            await packs.ReadAsync(cancellationToken));
+            await packs.ReadAsync(cancellationToken), faults.Suspected, faults.Lost);
     }
 
     public async Task<Outcome<StoreStepView>> MoveAsync(
@@ -114,9 +120,12 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
 
         var after = position.After;
         var isListing = storage.Bucket is not null && after?.StartsWith(Listing, StringComparison.Ordinal) == true;
-        var isInPacks = after?.StartsWith(InPacks, StringComparison.Ordinal) == true;
-        var id = isInPacks ? after![InPacks.Length..] : after;
-        if (Check(isListing ? null : id, request.Rate) is { } invalid)
+        if (AuditPosition.Parse(isListing ? null : after) is not { } start)
+        {
+            return BadPosition;
+        }
+
+        if (Check(null, request.Rate) is { } invalid)
         {
             return invalid;
         }
@@ -130,30 +139,18 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
             }
         }
 
-        return await StepAsync(
-            "audit", $"{request.IsQuick} {request.DeletesOrphans}", position, RunAsync, cancellationToken);
-
-        async Task<StoreStepView> RunAsync()
+        var mending = MendingOf(request);
+        if (after is null && mending is not null)
         {
-            if (isListing)
-            {
-                return await ListAsync(caller, after![Listing.Length..], request.DeletesOrphans, cancellationToken);
-            }
-
-            if (isInPacks)
-            {
-                return await AuditPacksAsync(IdOf(id) ?? 0, request, cancellationToken);
-            }
-
-            var step = ViewOf(await _walk.AuditAsync(
-                request.IsQuick, IdOf(id) ?? 0, request.Rate ?? DefaultRate, cancellationToken));
-            if (step.Next is not null)
-            {
-                return step;
-            }
-
-            return step with { Next = await FindPhaseAfterBodiesAsync(cancellationToken) };
+            await RecordAsync(caller, $"store.{mending}", storage.Bucket?.Options.Location ?? "", cancellationToken);
         }
+
+        var options = $"{request.IsQuick} {request.DeletesOrphans} {mending}".TrimEnd();
+        return await StepAsync("audit", options, position, RunAsync, cancellationToken);
+
+        Task<StoreStepView> RunAsync() => isListing
+            ? ListAsync(caller, after![Listing.Length..], request.DeletesOrphans, cancellationToken)
+            : AuditBodiesAsync(start, request, cancellationToken);
     }
 
     public async Task<Outcome<StoreView>> ClaimAsync(Caller caller, bool isForced, CancellationToken cancellationToken)
@@ -192,7 +189,7 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
     {
         if (after is not null && IdOf(after) is null)
         {
-            return Refusal.Invalid("The position", "Use the \"next\" of the last step.");
+            return BadPosition;
         }
 
         if (rate < RateMin)
@@ -222,28 +219,37 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
         }
     }
 
+    /// <summary>Names what an audit does with its findings, or returns null if it only reports them.</summary>
+    private static string? MendingOf(StoreAuditRequest request) => request switch
+    {
+        { ConfirmsLosses: true } => "confirm-losses",
+        { Repairs: true } => "repair",
+        _ => null,
+    };
+
     private static StoreStepView ViewOf(WalkStep step) => new(
         step.Next?.ToString(CultureInfo.InvariantCulture), step.Position, step.Bodies, step.Octets,
-        [
-            .. step.Findings.Select(static finding => new StoreFindingView(
-                finding.Fault.ToString().ToLowerInvariant(),
-                finding.Body.Id.ToString("X", CultureInfo.InvariantCulture), finding.Body.Name, finding.Problem,
-                finding.Mailboxes)),
-        ]);
+        [.. step.Findings.Select(ViewOf)]);
 
-    private async Task<string?> FindPhaseAfterBodiesAsync(CancellationToken cancellationToken)
+    private static StoreFindingView ViewOf(BodyFinding finding)
     {
-        var first = await storage.Bodies.Rows.Engine.ReadAsync(
-            static session => PackRows.FindNextAsync(session, 0), cancellationToken);
-        return first is null ? PhaseAfterPacks : InPacks + "0";
+        var isRepaired = finding.Status == FindingStatus.Repaired;
+        var status = finding.Status?.ToString().ToLowerInvariant();
+        var kind = isRepaired ? status! : finding.Fault.ToString().ToLowerInvariant();
+        var message = finding.Body.Id.ToString("X", CultureInfo.InvariantCulture);
+        return new(kind, message, finding.Body.Name, finding.Problem, finding.Mailboxes, status);
     }
 
-    private async Task<StoreStepView> AuditPacksAsync(
-        long after, StoreAuditRequest request, CancellationToken cancellationToken)
+    private async Task<StoreStepView> AuditBodiesAsync(
+        AuditPosition start, StoreAuditRequest request, CancellationToken cancellationToken)
     {
-        var audit = new PackAudit(storage, request.IsQuick, time);
-        var step = ViewOf(await audit.StepAsync(after, request.Rate ?? DefaultRate, cancellationToken));
-        return step with { Next = step.Next is null ? PhaseAfterPacks : InPacks + step.Next };
+        var options = new AuditOptions(request.IsQuick, request.Rate ?? DefaultRate)
+        {
+            Repairs = request.Repairs,
+            ConfirmsLosses = request.ConfirmsLosses,
+        };
+        var step = await new BodyAudit(storage, options, time).StepAsync(start, cancellationToken);
+        return ViewOf(step.Walked) with { Next = step.Next?.ToString() ?? PhaseAfterPacks };
     }
 
     private async Task<StoreStepView> ListAsync(

@@ -155,7 +155,7 @@ internal sealed class InventoryOperations(
                 rest = rest[length..];
             }
         }
-        catch (StoreUnavailableException failure) when (failure.IsBodyLost())
+        catch (StoreUnavailableException failure) when (failure.IsBodyUnreadable())
         {
             // The single reads find out which body is lost.
         }

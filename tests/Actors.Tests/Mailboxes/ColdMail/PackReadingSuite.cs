@@ -175,11 +175,11 @@ public abstract class PackReadingSuite(SealingEngine sealing) : PackedStoreSuite
     /// <summary>Returns the sum of all steps.</summary>
     private async Task<WalkStep> AuditAsync(bool isQuick)
     {
-        var sum = new WalkStep(0, 0, 0, 0, []);
+        var sum = new WalkStep(0, 0, [], 0, []);
         while (sum.Next is { } after)
         {
             var step = await new PackAudit(Storage, isQuick, Time).StepAsync(after, long.MaxValue, Token);
-            sum = step with { Bodies = sum.Bodies + step.Bodies, Findings = [.. sum.Findings, .. step.Findings] };
+            sum = step with { Done = [.. sum.Done, .. step.Done], Findings = [.. sum.Findings, .. step.Findings] };
         }
 
         return sum;

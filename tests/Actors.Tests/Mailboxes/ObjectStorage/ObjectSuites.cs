@@ -1,4 +1,5 @@
 using MailCluster.Actors.Tests.Mailboxes.ColdMail;
+using MailCluster.Actors.Tests.Mailboxes.Repair;
 using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Actors.Tests.StoreConformance.Mailboxes;
 using Xunit;
@@ -41,3 +42,9 @@ public sealed class S3PackingTests(S3Fixture s3)
 [Trait("Group", "objects")]
 public sealed class S3PackReadingTests(S3Fixture s3)
     : PackReadingSuite(new(new PostgresEngine(), s3)), IClassFixture<S3Fixture>;
+
+public sealed class DirectoryFaultTests() : BodyFaultSuite(new(new SqliteEngine(), null));
+
+[Trait("Group", "objects")]
+public sealed class S3FaultTests(S3Fixture s3)
+    : BodyFaultSuite(new(new PostgresEngine(), s3)), IClassFixture<S3Fixture>;

@@ -1,5 +1,6 @@
 using System.Net;
 using MailCluster.Actors.Jobs;
+using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Frontend.Tests.Support;
 using MailCluster.Jmap.Core;
 using MailCluster.Storage.Postgres;
@@ -52,6 +53,8 @@ public sealed class PostgresBlobTests(PostgresBlobNode node) : BlobSuite(node), 
         {
             File.Delete(file);
         }
+
+        await CommandRun.ToAsync(Node, "store", "audit", "--confirm-losses");
 
         var list = (await ann.CallAsync("Email/get"))["list"]!.AsArray();
 

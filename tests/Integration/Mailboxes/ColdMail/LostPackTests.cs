@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Mailboxes.ColdMail;
 
-/// <summary>The messages of a missing or damaged pack appear as notices, and return when it is put back.</summary>
+/// <summary>The messages of a pack whose loss is confirmed appear as notices, and return when it is put back.</summary>
 [Trait("Group", "objects")]
 public sealed class LostPackTests : IDisposable
 {
@@ -30,6 +30,7 @@ public sealed class LostPackTests : IDisposable
         string pack = _host.FindPackInUse();
         byte[] saved = await File.ReadAllBytesAsync(pack, TestContext.Current.CancellationToken);
         File.Delete(pack);
+        Assert.Equal(["missing", "missing", "missing"], Audit(pack, "--confirm-losses"));
 
         Assert.All(Node.Mailbox(1), message => Assert.Contains(Notice, message.Text, StringComparison.Ordinal));
         using ImapDialogue imap = _host.OpenInbox(1);
@@ -69,6 +70,7 @@ public sealed class LostPackTests : IDisposable
         byte[] damaged = saved[..^1];
         damaged[0] ^= 1;
         File.WriteAllBytes(pack, damaged);
+        Assert.Equal(["damaged", "damaged"], Audit(pack, "--quick", "--confirm-losses"));
 
         bool[] areLost = [.. Node.Mailbox(2).Select(found => found.Text.Contains(Notice, StringComparison.Ordinal))];
         Assert.Equal([true, false, false, false, false, true], areLost);
@@ -87,6 +89,7 @@ public sealed class LostPackTests : IDisposable
         _host.WaitUntilPacked(1);
         string pack = _host.FindPackInUse();
         File.Move(pack, _host.Workplace.File("pack"));
+        Assert.NotEmpty(Audit(pack, "--confirm-losses"));
 
         using Dialogue pop3 = _host.OpenMaildrop(1);
         pop3.Ask("RETR 1", "+OK");
@@ -111,6 +114,7 @@ public sealed class LostPackTests : IDisposable
         _host.WaitUntilPacked(Count);
         string pack = _host.FindPackInUse();
         File.Move(pack, _host.Workplace.File("pack"));
+        Assert.NotEmpty(Audit(pack, "--confirm-losses"));
         imap.Ask("NOOP");
         imap.Ask("SORT (SUBJECT) UTF-8 ALL");
         File.Move(_host.Workplace.File("pack"), pack);
