@@ -381,6 +381,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'mailcluster_objects_unclaimed{instance="node1:8080"}', values: "0x4 1x120" }
+      - { series: 'mailcluster_objects_outdated{instance="node1:8080"}', values: "0x4 1x120" }
       - { series: 'mailcluster_store_commits_lost{instance="node1:8080"}', values: "0x4 1x120" }
       - { series: 'mailcluster_store_unwritable{instance="node1:8080"}', values: "0x4 1x120" }
       - { series: 'mailcluster_cluster_region_failed{instance="node1:8080"}', values: "0x4 1x120" }
@@ -412,6 +413,14 @@ tests:
               summary: "The shard region of node1:8080 has stopped"
               description: The node cannot reach any mailbox, and no liveness probe has restarted it. Restart it.
               runbook_url: docs/troubleshooting.md#the-liveness-probe-fails
+      - eval_time: 2h
+        alertname: MailClusterBucketOutdated
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: The bucket is older than the database
+              description: "It may lack mail. Run `mailcluster store audit --repair`, and then `restore-backup` for the users that it still lists."
+              runbook_url: docs/object-storage.md#repair-lost-messages
       - eval_time: 2h
         alertname: MailClusterBucketUnclaimed
         exp_alerts:

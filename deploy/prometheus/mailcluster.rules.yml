@@ -270,6 +270,14 @@ groups:
           summary: The database does not own its bucket
           description: "New bodies fill the database. Run `mailcluster store status` for the reason. A restored or moved database needs `mailcluster store claim`."
           runbook_url: docs/object-storage.md#when-the-object-store-fails
+      - alert: MailClusterBucketOutdated
+        expr: max(mailcluster_objects_outdated) == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The bucket is older than the database
+          description: "It may lack mail. Run `mailcluster store audit --repair`, and then `restore-backup` for the users that it still lists."
+          runbook_url: docs/object-storage.md#repair-lost-messages
       - alert: MailClusterObjectsUnreadable
         expr: sum by (instance) (rate(mailcluster_objects_read_failures_total{reason="unavailable"}[5m])) > 0
         for: 5m

@@ -47,6 +47,9 @@ internal sealed class ObjectMetrics
             "mailcluster.objects.repacked", "{body}", "Bodies that this node has copied to replace sparse packs.");
         Observe("writable", null, () => Writable, "1 while this node can write to the object store, otherwise 0.");
         Observe("unclaimed", null, () => Unclaimed, "1 while this database does not own its bucket.");
+        Observe(
+            "outdated", null, () => Outdated,
+            "1 from finding the bucket older than the database until a complete `store audit`.");
         Observe("unmoved", "{body}", () => Unmoved, "Bodies in the database that wait to become objects.");
         Observe(
             "awaiting.deletion", "{object}", () => AwaitingDeletion,
@@ -77,6 +80,8 @@ internal sealed class ObjectMetrics
     public long? Writable { get; set; }
 
     public long? Unclaimed { get; set; }
+
+    public long? Outdated { get; set; }
 
     public long? Unmoved { get; set; }
 

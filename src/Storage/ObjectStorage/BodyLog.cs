@@ -50,4 +50,7 @@ internal static partial class BodyLog
 
     [LoggerMessage(4913, LogLevel.Information, "The background audit has checked the whole object store.")]
     public static partial void Audited(ILogger log);
+
+    [LoggerMessage(4920, LogLevel.Error, "The object store {Location} needs an audit. {Problem} {Remedy}")]
+    public static partial void Outdated(ILogger log, string location, string problem, string remedy);
 }

@@ -161,6 +161,16 @@ internal sealed class BodyStorage : IDisposable
         {
             Bucket.State.Report(failure.Message);
         }
+
+        _ = await ReadAgeAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Also updates this node's metric, because any node may have found the bucket outdated.</summary>
+    public async Task<BucketAge> ReadAgeAsync(CancellationToken cancellationToken)
+    {
+        var age = await Bodies.Rows.Engine.ReadAsync(BucketAge.ReadAsync, cancellationToken).ConfigureAwait(false);
+        Bucket?.State.Report(age);
+        return age;
     }
 
     /// <summary>A failure frees the job for a node that can reach the bucket.</summary>

@@ -78,6 +78,7 @@ internal sealed class BucketOwnership(
             (_hasSeenMarker, _isCopy) = (true, problem is not null);
         }
 
+        await CheckAgeAsync(marker, own, cancellationToken).ConfigureAwait(false);
         if (problem is null && !isReadOnly)
         {
             using var bookkeeping = new Bookkeeping();
@@ -108,6 +109,13 @@ internal sealed class BucketOwnership(
                 return $"{marker.Database} used the bucket less than three minutes ago. If this is a trial restore, do "
                     + "not claim the bucket. Otherwise stop the old nodes and wait, or add --force.";
             }
+        }
+
+        await CheckAgeAsync(marker, own, cancellationToken).ConfigureAwait(false);
+        if (marker is null
+            && await BucketAge.LacksNewestAsync(engine, objects, cancellationToken).ConfigureAwait(false))
+        {
+            await RecordOutdatedAsync(cancellationToken).ConfigureAwait(false);
         }
 
         while (await engine.WriteAsync(session => LooseObjects.RestartRetentionAsync(session, now), cancellationToken)
@@ -181,6 +189,37 @@ internal sealed class BucketOwnership(
         }
     }
 
+    /// <summary>Runs before the marker is renewed, and records it if the bucket is older than the database.</summary>
+    private async Task CheckAgeAsync(OwnerMarker? marker, Identity own, CancellationToken cancellationToken)
+    {
+        if (marker?.Store != own.Store || marker.Generation >= own.Generation)
+        {
+            return;
+        }
+
+        var age = await engine.ReadAsync(BucketAge.ReadAsync, cancellationToken).ConfigureAwait(false);
+        if (!age.IsAheadOf(marker))
+        {
+            return;
+        }
+
+        // Another node may have renewed the marker since it was read.
+        var again = await ReadMarkerAsync(objects, cancellationToken).ConfigureAwait(false);
+        if (again?.Store != own.Store || !age.IsAheadOf(again))
+        {
+            return;
+        }
+
+        if (age.IsFarAheadOf(again)
+            || await BucketAge.LacksNewestAsync(engine, objects, cancellationToken).ConfigureAwait(false))
+        {
+            await RecordOutdatedAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private Task<int> RecordOutdatedAsync(CancellationToken cancellationToken) => engine.WriteBookkeepingAsync(
+        session => BucketAge.RecordOutdatedAsync(session, time.GetUtcNow()), cancellationToken);
+
     private async Task WriteAsync(Identity own, long raise, CancellationToken cancellationToken)
     {
         _ = await engine.WriteAsync(
@@ -191,11 +230,17 @@ internal sealed class BucketOwnership(
             MarkerName,
             new MemoryStream(JsonSerializer.SerializeToUtf8Bytes(marker, OwnerMarkerJson.Default.OwnerMarker)),
             cancellationToken).ConfigureAwait(false);
-        if (!own.HasMarker || own.MarkerHistory != own.History)
+        _ = await engine.WriteAsync(RecordAsync, cancellationToken).ConfigureAwait(false);
+
+        async ValueTask<int> RecordAsync(ISqlSession session)
         {
-            _ = await engine.WriteAsync(
-                session => session.RunAsync("UPDATE body_store SET has_marker = 1, marker_history = $1", own.History),
-                cancellationToken).ConfigureAwait(false);
+            if (!own.HasMarker || own.MarkerHistory != own.History)
+            {
+                _ = await session.RunAsync("UPDATE body_store SET has_marker = 1, marker_history = $1", own.History)
+                    .ConfigureAwait(false);
+            }
+
+            return await BucketAge.RecordAcceptedAsync(session, marker).ConfigureAwait(false);
         }
     }
 

@@ -16,6 +16,7 @@ internal sealed class ObjectStoreState(ObjectStoreOptions options, ObjectMetrics
     private readonly Lock _gate = new();
     private volatile string? _problem = Unchecked;
     private volatile bool _isChecked;
+    private string? _outdated;
     private (string Problem, long Octets, bool IsNew)? _refused;
 
     /// <summary>Why the object store cannot be used, or null.</summary>
@@ -44,6 +45,17 @@ internal sealed class ObjectStoreState(ObjectStoreOptions options, ObjectMetrics
                 ? refused with { IsNew = false } : null;
             _isChecked = problem is null;
             Publish(problem ?? _refused?.Problem);
+        }
+    }
+
+    /// <summary>Logs each finding that the bucket is older than the database once.</summary>
+    public void Report(BucketAge age)
+    {
+        var before = Interlocked.Exchange(ref _outdated, age.Warning);
+        metrics.Outdated = age.Outdated is null ? 0 : 1;
+        if (age.Warning is { } warning && warning != before)
+        {
+            BodyLog.Outdated(log, options.Location, warning, BucketAge.Remedy);
         }
     }
 

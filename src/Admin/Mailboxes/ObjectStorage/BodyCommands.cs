@@ -186,6 +186,11 @@ internal sealed class BodyCommands(Terminal terminal)
                 + "them count as lost. \"mailcluster store audit\" lists them.");
         }
 
+        if (store.Outdated is { } outdated)
+        {
+            terminal.Line($"Warning: {outdated}");
+        }
+
         if (store.Advice is { } advice)
         {
             terminal.Line($"Warning: {advice}");

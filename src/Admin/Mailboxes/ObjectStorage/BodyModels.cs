@@ -15,7 +15,8 @@ internal sealed record StoreView(
     [property: Description("What to change in the bucket's versioning or lifecycle rules")] string? Advice = null,
     [property: Description("The packs of cold mail")] PackingView? Packing = null,
     [property: Description("Unreadable bodies whose loss is not confirmed, up to 100,000")] long Suspected = 0,
-    [property: Description("Bodies whose loss is confirmed, up to 100,000")] long Lost = 0);
+    [property: Description("Bodies whose loss is confirmed, up to 100,000")] long Lost = 0,
+    [property: Description("Says that the bucket is older than the database, until an audit")] string? Outdated = null);
 
 internal sealed record PackingView(
     [property: Description("This node's job: off, upgrading, paused, failing, running or idle")] string State,

@@ -5,6 +5,7 @@ using MailCluster.Admin.Operations;
 using MailCluster.Storage.ColdMail;
 using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Repair;
+using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Access;
 
 namespace MailCluster.Admin.Mailboxes.ObjectStorage;
@@ -57,10 +58,12 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
         }
 
         var faults = await storage.Faults.CountAsync(cancellationToken);
+        var age = await storage.ReadAgeAsync(cancellationToken);
         return new StoreView(
             kind.ToString().ToLowerInvariant(), bucket?.Options.Location, bucket?.State.IsWritable == true,
             bucket?.State.Problem, storage.Settings.SealsAll, unmoved, released, advice,
-            await packs.ReadAsync(cancellationToken), faults.Suspected, faults.Lost);
+            await packs.ReadAsync(cancellationToken), faults.Suspected, faults.Lost,
+            age.Warning is { } outdated ? $"{outdated} {BucketAge.Remedy}" : null);
     }
 
     public async Task<Outcome<StoreStepView>> MoveAsync(
@@ -148,7 +151,9 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
         var options = $"{request.IsQuick} {request.DeletesOrphans} {mending}".TrimEnd();
         return await StepAsync("audit", options, position, RunAsync, cancellationToken);
 
-        Task<StoreStepView> RunAsync() => isListing
+        Task<StoreStepView> RunAsync() => TrackAuditAsync(isFirst: after is null, AuditStepAsync, cancellationToken);
+
+        Task<StoreStepView> AuditStepAsync() => isListing
             ? ListAsync(caller, after![Listing.Length..], request.DeletesOrphans, cancellationToken)
             : AuditBodiesAsync(start, request, cancellationToken);
     }
@@ -250,6 +255,26 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
         };
         var step = await new BodyAudit(storage, options, time).StepAsync(start, cancellationToken);
         return ViewOf(step.Walked) with { Next = step.Next?.ToString() ?? PhaseAfterPacks };
+    }
+
+    /// <summary>An audit that began after the bucket was found outdated ends that warning.</summary>
+    private async Task<StoreStepView> TrackAuditAsync(
+        bool isFirst, Func<Task<StoreStepView>> run, CancellationToken cancellationToken)
+    {
+        var engine = storage.Bodies.Rows.Engine;
+        if (isFirst)
+        {
+            _ = await engine.WriteBookkeepingAsync(BucketAge.BeginAuditAsync, cancellationToken);
+        }
+
+        var step = await run();
+        if (step.Next is null)
+        {
+            _ = await engine.WriteBookkeepingAsync(BucketAge.EndAuditAsync, cancellationToken);
+            _ = await storage.ReadAgeAsync(cancellationToken);
+        }
+
+        return step;
     }
 
     private async Task<StoreStepView> ListAsync(

@@ -34,6 +34,7 @@ internal sealed class ObjectStoreCheck(DoctorContext context)
                 await CheckFileAsync(options.CaFile, "Store.Objects.CaFile"),
                 await CheckBucketAsync(options, store, cancellationToken),
                 store is null ? null : await CheckUnmovedAsync(store, cancellationToken),
+                await CheckAgeAsync(options, store, cancellationToken),
             ];
             return [.. findings.OfType<Finding>()];
         }
@@ -45,6 +46,18 @@ internal sealed class ObjectStoreCheck(DoctorContext context)
                     Name, $"The database failed during the check: {e.Message}", "Check it, and run doctor again."),
             ];
         }
+    }
+
+    private static async Task<Finding?> CheckAgeAsync(
+        ObjectStoreOptions options, StoreInspection? store, CancellationToken cancellationToken)
+    {
+        if (store is null || store.Version < store.NewestVersion)
+        {
+            return null;
+        }
+
+        var age = await store.ReadAsync(BucketAge.ReadAsync, cancellationToken);
+        return age.Warning is { } warning ? Finding.Warning(options.Location, warning, BucketAge.Remedy) : null;
     }
 
     /// <summary>A missing file is reported when the client is created.</summary>

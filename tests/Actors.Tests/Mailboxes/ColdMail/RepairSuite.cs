@@ -1,11 +1,13 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tests.Mailboxes.ObjectStorage;
+using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Repair;
+using MailCluster.Storage.Stores;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Mailboxes.ColdMail;
 
-/// <summary>Tests the earlier places of packed bodies, and the repair from them.</summary>
+/// <summary>Tests the earlier places of packed bodies, the repair from them, and an outdated bucket.</summary>
 public abstract class RepairSuite(SealingEngine sealing) : PackedStoreSuite(sealing)
 {
     [Fact]
@@ -99,6 +101,73 @@ public abstract class RepairSuite(SealingEngine sealing) : PackedStoreSuite(seal
 
         Assert.Equal(1, await Storage.Bucket.Collector.DeleteAsync(Token));
         Assert.Empty(await Engine.QueryAsync("SELECT name FROM replaced_pack"));
+    }
+
+    [Fact]
+    public async Task A_bucket_with_an_old_marker_is_outdated_until_an_audit_that_began_later_has_ended()
+    {
+        await RestartAsync();
+        var marker = await ReadMarkerAsync();
+        Time.Move(TimeSpan.FromHours(1));
+        await Storage.CheckAsync(Token);
+        await WriteAsync(BucketAge.BeginAuditAsync);
+
+        await Objects.PutAsync(BucketOwnership.MarkerName, marker, Token);
+        await Storage.CheckAsync(Token);
+        await WriteAsync(BucketAge.EndAuditAsync);
+        await RestartAsync();
+
+        Assert.True(await IsOutdatedAsync());
+        Assert.Contains("older than the database", Sealing.Log.ToString());
+        await WriteAsync(BucketAge.BeginAuditAsync);
+        await WriteAsync(BucketAge.EndAuditAsync);
+        await Storage.CheckAsync(Token);
+        Assert.False(await IsOutdatedAsync());
+    }
+
+    [Fact]
+    public async Task A_marker_that_is_a_little_behind_counts_only_if_a_new_object_is_missing()
+    {
+        await RestartAsync();
+        await DeliverAsync(1, 300_000);
+        var marker = await ReadMarkerAsync();
+        await Storage.CheckAsync(Token);
+        await Objects.PutAsync(BucketOwnership.MarkerName, marker, Token);
+        await Storage.CheckAsync(Token);
+        Assert.False(await IsOutdatedAsync());
+
+        await Objects.PutAsync(BucketOwnership.MarkerName, marker, Token);
+        await Objects.DeleteAsync(Assert.Single(await ListAsync()).Name, Token);
+        await Storage.CheckAsync(Token);
+
+        Assert.True(await IsOutdatedAsync());
+    }
+
+    [Fact]
+    public async Task Hours_of_failed_renewals_do_not_make_the_bucket_outdated()
+    {
+        await RestartAsync();
+        await DeliverAsync(1, 300_000);
+        await Objects.DeleteAsync(Assert.Single(await ListAsync()).Name, Token);
+
+        // Each failed PUT has raised the generation, on this release or the previous one.
+        await WriteAsync(static session => session.RunAsync("UPDATE body_store SET generation = generation + 5000"));
+        Time.Move(TimeSpan.FromHours(3));
+        await Storage.CheckAsync(Token);
+
+        Assert.False(await IsOutdatedAsync());
+    }
+
+    private async Task<bool> IsOutdatedAsync() => (await Storage.ReadAgeAsync(Token)).Outdated is not null;
+
+    private Task<int> WriteAsync(Func<ISqlSession, ValueTask<int>> write) =>
+        Storage.Bodies.Rows.Engine.WriteAsync(write, Token);
+
+    private async Task<MemoryStream> ReadMarkerAsync()
+    {
+        var marker = new MemoryStream();
+        await Objects.GetAsync(BucketOwnership.MarkerName, 0, 4096, marker, Token);
+        return marker;
     }
 
     /// <summary>Packs one more message, which replaces the mailbox's small pack.</summary>
