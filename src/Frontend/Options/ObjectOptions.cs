@@ -25,6 +25,34 @@ internal static class ObjectOptions
         return store with { Objects = objects, SealBodies = seals };
     }
 
+    /// <summary>Reads the place of a copy of the bucket. Returns null if none is set.</summary>
+    public static ObjectStoreOptions? ReadCopy(OptionReader reader)
+    {
+        var preset = new ObjectStoreOptions(ObjectStoreKind.None) { Timeout = TimeSpan.FromMinutes(1) };
+        var options = preset with
+        {
+            Directory = Text("Directory", "A directory with the copy, as `rclone sync` writes it."),
+            Endpoint = Text("Endpoint", "The URL of the S3 server that has the copy."),
+            Bucket = Text("Bucket", "The S3 bucket with the copy."),
+            Region = reader.Text("Region", preset.Region, "Like Store.Objects.Region.").Trim(),
+            PathStyle = reader.Flag("PathStyle", true, "Like Store.Objects.PathStyle."),
+            CredentialsFile = reader.OptionalText(
+                "CredentialsFile", "Like Store.Objects.CredentialsFile. The key must be able to get and list objects."),
+            CaFile = reader.OptionalText("CaFile", "Like Store.Objects.CaFile."),
+        };
+        var isS3 = options.Bucket.Length + options.Endpoint.Length > 0;
+        if (!isS3 && options.Directory.Length == 0)
+        {
+            return null;
+        }
+
+        options = options with { Kind = isS3 ? ObjectStoreKind.S3 : ObjectStoreKind.Directory };
+        Check(options, reader);
+        return options;
+
+        string Text(string key, string why) => reader.OptionalText(key, why)?.Trim() ?? "";
+    }
+
     private static ObjectStoreOptions? Read(OptionReader reader)
     {
         var preset = new ObjectStoreOptions(ObjectStoreKind.None);

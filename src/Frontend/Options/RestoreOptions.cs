@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Storage;
 
 namespace MailCluster.Frontend.Options;
 
@@ -8,6 +9,8 @@ internal sealed record RestoreOptions(string? Directory, ImmutableArray<RestoreD
     public static RestoreOptions None { get; } = new(null, []);
 
     public bool IsTrial { get; init; }
+
+    public ObjectStoreOptions? BucketCopy { get; init; }
 
     public static RestoreOptions Read(OptionReader reader)
     {
@@ -21,6 +24,10 @@ internal sealed record RestoreOptions(string? Directory, ImmutableArray<RestoreD
                 "Runs a restored copy beside the live store: the node sends no mail or webhook, orders no "
                 + "certificate, syncs no directory and changes no object. It is implied if Store.Objects.ReadOnly is "
                 + "set and the database does not own the bucket."),
+            BucketCopy = reader.Section("BucketCopy",
+                "A copy of the bucket, in which `restore-backup --use-bucket-copy` looks for lost objects. It is only "
+                + "read.",
+                ObjectOptions.ReadCopy),
         };
         if (options.Databases.DistinctBy(static database => database.Name).Count() < options.Databases.Length)
         {

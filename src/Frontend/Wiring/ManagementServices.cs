@@ -30,7 +30,7 @@ internal static class ManagementServices
         services.AddSingleton(provider => new BackupSources(
             options.Restore.Directory,
             options.Restore.Databases.ToDictionary(static copy => copy.Name, static copy => copy.ConnectionString),
-            provider.GetRequiredService<TimeProvider>()));
+            options.Restore.BucketCopy, provider.GetRequiredService<TimeProvider>()));
     }
 
     public static string[] RoutedTenantsOf(MailClusterOptions options) =>

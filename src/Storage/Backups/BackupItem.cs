@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Stores.Migration.Settings;
 
 namespace MailCluster.Storage.Backups;
@@ -24,6 +25,13 @@ internal sealed record BackupStart(
 {
     /// <summary>Null unless sealed passwords follow, which the node must be able to open.</summary>
     public BackupKey? PasswordKey { get; init; }
+
+    /// <summary>If set, only the messages of this folder and its subfolders follow, and no collections.</summary>
+    public string? Folder { get; init; }
+
+    /// <summary>Returns true if the restore includes the folder of this name.</summary>
+    public bool Includes(string folder) =>
+        Folder is null || $"{FolderName.Normalize(folder)}/".StartsWith($"{Folder}/", StringComparison.Ordinal);
 }
 
 /// <summary>The ids of the keys under which a backup's passwords are sealed.</summary>
@@ -51,6 +59,9 @@ internal sealed record SavedUser(long Id, string LocalPart, bool IsSuspended, Sa
     public SavedScript[] Scripts { get; init; } = [];
 
     public SavedFolder[] Folders { get; init; } = [];
+
+    /// <summary>The bodies of the messages that have the same date and size as a message with another body.</summary>
+    public long[]? Twins { get; init; }
 }
 
 internal sealed record SavedFolder(int Id, string Name, string? SpecialUse, bool IsSubscribed);
@@ -67,8 +78,17 @@ internal sealed record SavedMessage(
     /// <summary>If set, the content of the entry is the shared body, which lacks this copy's delivery fields.</summary>
     public SavedHead? Head { get; init; }
 
+    /// <summary>The id of the message's own body. It is 0 if the command line is of release 0.9.0.</summary>
+    public long Body { get; init; }
+
+    /// <summary>Why the backup cannot supply the content. The entry then has none.</summary>
+    public string? Problem { get; init; }
+
     [JsonIgnore]
-    public long ContentOctets => Seal?.FrameOctets ?? Octets - (long)(Head?.Added ?? 0);
+    public long SharedOctets => Octets - (long)(Head?.Added ?? 0);
+
+    [JsonIgnore]
+    public long ContentOctets => Problem is null ? Seal?.FrameOctets ?? SharedOctets : 0;
 }
 
 internal sealed record SavedAlias(string LocalPart, SavedTarget[] Targets);

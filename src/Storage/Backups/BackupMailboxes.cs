@@ -12,13 +12,24 @@ using MailCluster.Storage.Stores.Migration.Settings;
 namespace MailCluster.Storage.Backups;
 
 /// <summary>Reads a user's settings, folders and messages from a backup, a page of messages at a time.</summary>
-internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schema)
+internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schema, BackupStart start)
 {
     private const long MessagesPerPage = 1000;
 
     private const string ListCopies =
         "SELECT DISTINCT body, folder FROM message WHERE mailbox = $1 AND body IN "
         + "(SELECT body FROM message WHERE mailbox = $1 GROUP BY body HAVING min(folder) <> max(folder))";
+
+    /// <summary>The limit bounds the size of a user's entry. Beyond it, a second restore may be needed.</summary>
+    private const string ListTwins = """
+        SELECT DISTINCT body FROM message WHERE mailbox = $1 AND (internal_date, octets) IN (
+            SELECT internal_date, octets FROM message WHERE mailbox = $1
+            GROUP BY internal_date, octets HAVING min(body) <> max(body))
+        LIMIT 1000000
+        """;
+
+    /// <summary>A smaller body is not worth the query that looks for missing chunks.</summary>
+    private const long CheckedFrom = 16 * 1024;
 
     public async IAsyncEnumerable<BackupEntry> ReadAsync(
         SavedDomain domain, SavedUser user, [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -31,7 +42,7 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
                     .ConfigureAwait(false)).ToLookup(static row => row.Item1, static row => row.Item2)),
             cancellationToken).ConfigureAwait(false);
         yield return new(new(User: whole));
-        if (schema.Has("collection.id"))
+        if (schema.Has("collection.id") && start.Folder is null)
         {
             await foreach (var entry in BackupCollections.ReadAsync(backup, user.Id, cancellationToken)
                 .ConfigureAwait(false))
@@ -43,6 +54,9 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
         var hasSealed = schema.Has("body_store.has_sealed")
             && await backup.ReadAsync(BodyRows.HasSealedAsync, cancellationToken).ConfigureAwait(false) == 1;
 
+        var wanted = whole.Folders.Where(folder => start.Includes(folder.Name)).Select(static folder => folder.Id)
+            .ToHashSet();
+
         // Within a folder, numbers ascend with the UIDs.
         var list = "SELECT number, body, folder, octets, internal_date, traits, flags, "
             + $"{schema.Number("message.keywords", "0")}, {schema.Text("message.more_keywords")} FROM message "
@@ -53,11 +67,21 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
         {
             foreach (var (_, own, listed) in page)
             {
+                if (start.Folder is not null && !wanted.Contains(listed.Folder))
+                {
+                    continue;
+                }
+
                 var (body, message) = !schema.Has("body_tail.source") ? (own, listed) : await backup.ReadAsync(
                     session => FindSourceAsync(session, own, listed), cancellationToken).ConfigureAwait(false);
                 var seal = !hasSealed ? null : await backup.ReadAsync(
                     session => SavedSeal.FindAsync(session, schema, body), cancellationToken).ConfigureAwait(false);
-                var saved = message with { Seal = seal };
+                var saved = message with { Seal = seal, Body = own };
+                if (!await IsCompleteAsync(body, saved, cancellationToken).ConfigureAwait(false))
+                {
+                    saved = saved with { Problem = "The backup lacks a part of its body." };
+                }
+
                 await using var content =
                     new PieceStream(saved.ContentOctets, PiecesAsync(body, seal, cancellationToken));
                 yield return new(new(Message: saved), content);
@@ -81,6 +105,26 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
             "SELECT t.source, t.added, b.head FROM body_tail t JOIN body b ON b.id = t.body WHERE t.body = $1",
             row => (row.Number(0), message with { Head = new(row.Octets(2), (int)row.Number(1)) }), body)
             .ConfigureAwait(false) is [var copy] ? copy : (body, message);
+
+    private async ValueTask<bool> IsCompleteAsync(long body, SavedMessage message, CancellationToken cancellationToken)
+    {
+        if (message.Seal is not null || message.SharedOctets < CheckedFrom)
+        {
+            return message.Seal?.IsComplete() ?? true;
+        }
+
+        var chunks = schema.Has("body_chunk.sequence")
+            ? "c.body = $1"
+            : $"c.id > $1 << {ChunkIds.Shift} AND c.id < ($1 + 1) << {ChunkIds.Shift}";
+        var select = $"""
+            SELECT CAST(length(head) + (SELECT coalesce(sum(length(c.octets)), 0) FROM body_chunk c WHERE {chunks})
+                AS bigint)
+            FROM body WHERE id = $1
+            """;
+        var stored = await backup.ReadAsync(session => session.NumberAsync(select, body), cancellationToken)
+            .ConfigureAwait(false);
+        return stored >= message.SharedOctets;
+    }
 
     private async ValueTask<SavedUser> CompleteAsync(ISqlSession session, SavedDomain domain, SavedUser user)
     {
@@ -107,6 +151,7 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
                     static row => row.Text(0), domain.Id, Folded.LocalPart(user.LocalPart)).ConfigureAwait(false))
                 .ConfigureAwait(false),
             Scripts = scripts,
+            Twins = [.. await session.NumbersAsync(ListTwins, user.Id).ConfigureAwait(false)],
             Folders =
             [
                 .. await session.ListAsync(

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Declarations;
 using MailCluster.Storage.Offline;
 using MailCluster.Storage.Secrets;
@@ -83,10 +84,30 @@ internal sealed class BackupReader : IAsyncDisposable
             user.Domain, user.Id)
         : null;
 
+    /// <summary>Limits a selection to a folder and its subfolders. Returns null if no selected user has one.</summary>
+    public async Task<BackupSelection?> LimitAsync(
+        BackupSelection selection, string folder, CancellationToken cancellationToken)
+    {
+        var start = selection.Start with { Folder = FolderName.Normalize(folder) };
+        var isWhole = start.Mailbox is null;
+        var select = $"""
+            SELECT count(*),
+                CAST(coalesce(sum((SELECT count(*) FROM message m WHERE m.mailbox = f.mailbox AND m.folder = f.id)), 0)
+                    AS bigint)
+            FROM account a JOIN folder f ON f.mailbox = a.id
+            WHERE a.{(isWhole ? "tenant" : "id")} = $1 AND substr(f.name || '/', 1, length($2)) = $2
+            """;
+        var totals = await ListAsync(
+            select, static row => (Folders: row.Number(0), Messages: row.Number(1)), cancellationToken,
+            isWhole ? start.Tenant.Id : selection.Account, $"{start.Folder}/").ConfigureAwait(false);
+        return totals[0].Folders == 0 ? null : selection with { Start = start with { Messages = totals[0].Messages } };
+    }
+
     public async IAsyncEnumerable<BackupEntry> ReadAsync(
         BackupSelection selection, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var (mailboxes, isWhole) = (new BackupMailboxes(_backup, _schema), selection.Start.Mailbox is null);
+        var mailboxes = new BackupMailboxes(_backup, _schema, selection.Start);
+        var isWhole = selection.Start.Mailbox is null;
         yield return new(new(Start: selection.Start));
         foreach (var owner in await ListAsync(
             $"SELECT id, name FROM domain WHERE {(isWhole ? "tenant" : "id")} = $1 ORDER BY id",

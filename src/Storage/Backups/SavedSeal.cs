@@ -4,6 +4,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 using MailCluster.Storage.ColdMail;
 using MailCluster.Storage.ObjectStorage;
+using MailCluster.Storage.Repair;
 
 namespace MailCluster.Storage.Backups;
 
@@ -34,55 +35,94 @@ internal sealed record SavedSeal(long Body, byte[] Descriptor, string? Name, lon
     }
 
     /// <summary>Returns the original bytes of the message.</summary>
-    /// <exception cref="StoreUnavailableException">The body cannot be opened. Reading may throw this too.</exception>
-    public async Task<Stream> OpenAsync(IBodyStore bodies, Stream content, CancellationToken cancellationToken)
+    /// <param name="search">Is used if the place that the backup names is missing or damaged.</param>
+    /// <exception cref="ObjectStoreException">The body cannot be opened. Reading may throw this too.</exception>
+    public async Task<Stream> OpenAsync(
+        FrameReader frames, FrameSearch search, Stream content, CancellationToken cancellationToken)
     {
-        var frames = ((SealedBodyStore)bodies).Reader.Frames;
+        var body = await OpenFirstAsync(frames, search, cancellationToken).ConfigureAwait(false);
+        var pieces = Name is null || ObjectNames.IsInDatabase(Name)
+            ? ReadSavedAsync(body, content, cancellationToken)
+            : ReadObjectAsync(frames, search, body, cancellationToken);
+        return new PieceStream(body.Octets, pieces);
+    }
+
+    /// <summary>Returns false if the backup lacks some of the frames that it should have itself.</summary>
+    public bool IsComplete()
+    {
         try
         {
-            var body = await frames.OpenAsync(Body, Descriptor, Pack, cancellationToken).ConfigureAwait(false);
-            return new PieceStream(body.Octets, PiecesAsync(frames, body, content, cancellationToken));
+            return Name is null || !ObjectNames.IsInDatabase(Name)
+                || SealedHeader.Parse(Descriptor).StoredOctets == FrameOctets;
         }
-        catch (ObjectStoreException failure)
+        catch (CryptographicException)
         {
-            throw Unreadable(failure);
+            return false;
         }
     }
 
-    private async IAsyncEnumerable<ReadOnlyMemory<byte>> PiecesAsync(
-        FrameReader frames, SealedBody body, Stream content, [EnumeratorCancellation] CancellationToken stop)
+    private static async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadSavedAsync(
+        SealedBody body, Stream content, [EnumeratorCancellation] CancellationToken stop)
     {
         yield return body.Inline;
         var buffer = new byte[Math.Min(SealedBody.FrameOctets, body.Octets - body.Inline.Length)];
         using var cipher = body.NewCipher();
         for (var frame = 1; frame <= body.Frames; frame++)
         {
-            var (start, octets) = body.PlainRange(frame);
-            var plain = buffer.AsMemory(0, octets);
+            var plain = buffer.AsMemory(0, body.PlainRange(frame).Octets);
+            var stored = new byte[body.StoredRange(frame).Octets];
+            await content.ReadExactlyAsync(stored, stop).ConfigureAwait(false);
             try
             {
-                if (Name is not null && !ObjectNames.IsInDatabase(Name))
-                {
-                    _ = await frames.ReadAsync(body, Name, start, plain, stop).ConfigureAwait(false);
-                }
-                else
-                {
-                    var stored = new byte[body.StoredRange(frame).Octets];
-                    await content.ReadExactlyAsync(stored, stop).ConfigureAwait(false);
-                    cipher.Open(frame, stored, plain.Span);
-                }
+                cipher.Open(frame, stored, plain.Span);
             }
-            catch (Exception failure) when (failure is ObjectStoreException or CryptographicException)
+            catch (CryptographicException failure)
             {
-                throw Unreadable(failure);
+                throw ObjectStoreException.OfDatabase(ObjectFault.Damaged, "The backup has a damaged frame.", failure);
             }
 
             yield return plain;
         }
     }
 
-    private StoreUnavailableException Unreadable(Exception failure) => new(
-        FormattableString.Invariant($"The sealed body of message {Body:X} in the backup cannot be read. ")
-        + failure.Message,
-        failure);
+    private async Task<SealedBody> OpenFirstAsync(FrameReader frames, FrameSearch search, CancellationToken stop)
+    {
+        try
+        {
+            return await frames.OpenAsync(Body, Descriptor, Pack, stop).ConfigureAwait(false);
+        }
+        catch (ObjectStoreException failure) when (failure.Fault != ObjectFault.Unavailable && Pack is not null)
+        {
+            var found = await search.FindFirstAsync(Body, Descriptor, Pack, stop).ConfigureAwait(false);
+            return found.Body;
+        }
+    }
+
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadObjectAsync(
+        FrameReader frames, FrameSearch search, SealedBody body, [EnumeratorCancellation] CancellationToken stop)
+    {
+        yield return body.Inline;
+        var buffer = new byte[SealedBody.FrameOctets];
+        var frame = 1;
+        for (; frame <= body.Frames; frame++)
+        {
+            var (start, octets) = body.PlainRange(frame);
+            var plain = buffer.AsMemory(0, octets);
+            try
+            {
+                _ = await frames.ReadAsync(body, Name, start, plain, stop).ConfigureAwait(false);
+            }
+            catch (ObjectStoreException failure) when (failure.Fault != ObjectFault.Unavailable)
+            {
+                break;
+            }
+
+            yield return plain;
+        }
+
+        await foreach (var piece in search.ReadRestAsync(body, Name!, frame, stop).ConfigureAwait(false))
+        {
+            yield return piece;
+        }
+    }
 }

@@ -47,7 +47,7 @@ internal static class ReplacedPacks
             ORDER BY since LIMIT $2)
         """;
 
-    /// <summary>Records the present places of locked bodies, in the transaction that moves them to a new pack.</summary>
+    /// <summary>Records the places of locked bodies, in the transaction that moves them to a new pack.</summary>
     public static async ValueTask RecordAsync(
         ISqlSession session, long[] bodies, long successor, long mailbox, DateTimeOffset now)
     {

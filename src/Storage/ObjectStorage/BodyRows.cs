@@ -151,26 +151,9 @@ internal sealed class BodyRows(ISqlEngine engine, bool isSqlite)
         engine.WriteAsync(
             async session =>
             {
-                if (!await LockAsync(session, body).ConfigureAwait(false)
-                    || (chunks > 0 && await CountChunksAsync(session, body.Id).ConfigureAwait(false) != chunks)
-                    || (name is not null && await session.RunAsync(LooseObjects.Take, name).ConfigureAwait(false) == 0))
+                if (!await SwitchAsync(session, body, head, chunks, name, now).ConfigureAwait(false))
                 {
                     return false;
-                }
-
-                _ = await session.RunAsync(
-                    LooseObjects.ReleaseOfBodies, new[] { body.Id }, now.ToUnixTimeMilliseconds())
-                    .ConfigureAwait(false);
-                _ = await session.RunAsync(
-                    "UPDATE body SET head = $2, chunks = $3, object = nullif($4, '') WHERE id = $1",
-                    body.Id, head, chunks, name ?? "").ConfigureAwait(false);
-
-                // Several short statements stay within the time limit of a PostgreSQL statement.
-                for (var last = 0; chunks == Sealed && last <= body.Octets / BodyLayout.ChunkOctets;)
-                {
-                    _ = await session.RunAsync(
-                        $"DELETE FROM body_chunk WHERE {ChunkIs("<=")}", ChunkKey(body.Id), last += ChunksPerStatement)
-                        .ConfigureAwait(false);
                 }
 
                 // LockAsync misses a pack that was committed while it waited, so the place is removed in any case.
@@ -182,6 +165,35 @@ internal sealed class BodyRows(ISqlEngine engine, bool isSqlite)
                 return true;
             },
             stop);
+
+    /// <summary>The first step of <see cref="ReplaceAsync"/>. The caller must take the body out of its pack.</summary>
+    public async ValueTask<bool> SwitchAsync(
+        ISqlSession session, BodyForm body, byte[] head, int chunks, string? name, DateTimeOffset now)
+    {
+        if (!await LockAsync(session, body).ConfigureAwait(false)
+            || (chunks > 0 && await CountChunksAsync(session, body.Id).ConfigureAwait(false) != chunks)
+            || (name is not null && await session.RunAsync(LooseObjects.Take, name).ConfigureAwait(false) == 0))
+        {
+            return false;
+        }
+
+        _ = await session.RunAsync(
+            LooseObjects.ReleaseOfBodies, new[] { body.Id }, now.ToUnixTimeMilliseconds())
+            .ConfigureAwait(false);
+        _ = await session.RunAsync(
+            "UPDATE body SET head = $2, chunks = $3, object = nullif($4, '') WHERE id = $1",
+            body.Id, head, chunks, name ?? "").ConfigureAwait(false);
+
+        // Several short statements stay within the time limit of a PostgreSQL statement.
+        for (var last = 0; chunks == Sealed && last <= body.Octets / BodyLayout.ChunkOctets;)
+        {
+            _ = await session.RunAsync(
+                $"DELETE FROM body_chunk WHERE {ChunkIs("<=")}", ChunkKey(body.Id), last += ChunksPerStatement)
+                .ConfigureAwait(false);
+        }
+
+        return true;
+    }
 
     private static BodyRow Row(ISqlRow row) => new(
         row.Number(0), row.Number(1), row.Number(2) < 0, (int)row.Number(3), row.IsNull(4) ? [] : row.Octets(4),

@@ -75,6 +75,9 @@ internal sealed class BodyStorage : IDisposable
     /// <summary>The requests for packs that were started ahead of their reads.</summary>
     public PendingWork Prefetches { get; } = new();
 
+    public BodyReplacer Replacer =>
+        new(Bodies.Rows, _writer, Bucket is null && !Settings.SealsAll ? null : Unmoved, _time);
+
     public BodyKeys Keys => _writer.Keys;
 
     public ObjectMetrics Metrics => _metrics;

@@ -88,6 +88,11 @@ internal sealed class BodyRepair(BodyRows rows, IObjectStore objects, IKeyWrappe
                 }
 
                 await UnpackAsync(session, row.Id, time.GetUtcNow()).ConfigureAwait(false);
+                if (isWhole)
+                {
+                    _ = await BodyFaults.ForgetAsync(session, [row.Id]).ConfigureAwait(false);
+                }
+
                 return true;
             },
             cancellationToken);

@@ -7,7 +7,7 @@ using MailCluster.Storage.ColdMail;
 namespace MailCluster.Storage.Repair;
 
 /// <summary>Frame 0 of a packed body, which the body's key has authenticated.</summary>
-internal sealed record FoundFrame(SealedBody Body, ReadOnlyMemory<byte> Frame, PackPlace Place, IObjectStore Store);
+internal sealed record FoundFrame(SealedBody Body, ReadOnlyMemory<byte> Frame, PackPlace Place);
 
 /// <summary>
 /// Looks for the frames of a sealed body at all their known places, in the bucket and in a copy of it. It uses no
@@ -38,16 +38,15 @@ internal sealed class FrameSearch(ISqlEngine engine, IReadOnlyList<IObjectStore>
             var range = await store.ReadPackAsync(place.Name, place.Start, place.Octets, cancellationToken)
                 .ConfigureAwait(false);
             var frame = place.CutFrom(range, place.Start);
-            return new(place.Open(body, header, frame.Span, keys), frame, place, store);
+            return new(place.Open(body, header, frame.Span, keys), frame, place);
         }
     }
 
-    /// <summary>Returns the bytes of a large body that follow its first part.</summary>
-    /// <param name="name">The body's own object.</param>
+    /// <summary>Returns the bytes of a large body, from the given frame of its own object to the end.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadRestAsync(
-        SealedBody body, string name, [EnumeratorCancellation] CancellationToken cancellationToken)
+        SealedBody body, string name, int first, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        foreach (var frames in Enumerable.Range(1, body.Frames).Chunk(FramesPerRequest))
+        foreach (var frames in Enumerable.Range(first, body.Frames - first + 1).Chunk(FramesPerRequest))
         {
             yield return await FirstAsync(stores, store => ReadAsync(store, body, name, frames, cancellationToken))
                 .ConfigureAwait(false);
@@ -59,7 +58,8 @@ internal sealed class FrameSearch(ISqlEngine engine, IReadOnlyList<IObjectStore>
     {
         try
         {
-            _ = await ReadRestAsync(body, name, cancellationToken).CountAsync(cancellationToken).ConfigureAwait(false);
+            _ = await ReadRestAsync(body, name, 1, cancellationToken).CountAsync(cancellationToken)
+                .ConfigureAwait(false);
             return true;
         }
         catch (ObjectStoreException failure) when (failure.Fault != ObjectFault.Unavailable)
@@ -96,10 +96,10 @@ internal sealed class FrameSearch(ISqlEngine engine, IReadOnlyList<IObjectStore>
         var octets = frames.Sum(frame => body.StoredRange(frame).Octets);
         using var stored = new MemoryStream(octets);
         var size = await store.GetAsync(name, start, octets, stored, cancellationToken).ConfigureAwait(false)
-            ?? throw new ObjectStoreException(ObjectFault.Missing, $"The object {name} is missing.");
+            ?? throw ObjectStoreException.OfObject(ObjectFault.Missing, name, $"The object {name} is missing.");
         if (size != body.StoredOctets || stored.Length != octets)
         {
-            throw new ObjectStoreException(ObjectFault.Damaged, $"The object {name} has the wrong size.");
+            throw ObjectStoreException.OfObject(ObjectFault.Damaged, name, $"The object {name} has the wrong size.");
         }
 
         try
@@ -108,7 +108,8 @@ internal sealed class FrameSearch(ISqlEngine engine, IReadOnlyList<IObjectStore>
         }
         catch (CryptographicException failure)
         {
-            throw new ObjectStoreException(ObjectFault.Damaged, $"The object {name} has been altered.", failure);
+            throw ObjectStoreException.OfObject(
+                ObjectFault.Damaged, name, $"The object {name} has been altered.", failure);
         }
     }
 

@@ -71,6 +71,53 @@ public abstract class BackupRestoreSuite(ManagedNode node)
     }
 
     [Fact]
+    public async Task A_restore_of_one_folder_includes_its_subfolders_and_nothing_else()
+    {
+        var d = await node.AddTenantAsync();
+        string[] names = ["Work", "Work/2026", "Workshop"];
+        foreach (var name in names)
+        {
+            await node.AppendAsync($"ann@{d}", name, [$"in {name}"]);
+        }
+
+        var before = await node.DescribeAsync($"ann@{d}");
+        var backup = await node.BackUpAsync();
+        using var client = await node.LogInAsync($"ann@{d}");
+        foreach (var name in Enumerable.Reverse(names))
+        {
+            await (await client.GetFolderAsync(name, Cancelled)).DeleteAsync(Cancelled);
+        }
+
+        await node.RefusedAsync("has no folder Wor ", $"mailbox restore-backup ann@{d} --folder Wor", backup);
+        Assert.Contains(
+            "2 messages were restored", await node.OkAsync($"mailbox restore-backup ann@{d} --folder Work", backup),
+            StringComparison.Ordinal);
+        using var later = await node.LogInAsync($"ann@{d}");
+        await Assert.ThrowsAsync<FolderNotFoundException>(() => later.GetFolderAsync("Workshop", Cancelled));
+        await node.OkAsync($"tenant restore-backup {d} --folder Workshop --backup {ManagedNode.BackupName}");
+        Assert.Equal(before, await node.DescribeAsync($"ann@{d}"));
+    }
+
+    [Fact]
+    public async Task A_message_that_the_backup_has_only_in_part_is_named_and_the_next_is_restored()
+    {
+        var d = await node.AddTenantAsync();
+        await node.AppendAsync($"ann@{d}", "INBOX", [string.Concat(Enumerable.Repeat("long\r\n", 60_000)), "next"]);
+        var store = node.Running.Node.Store;
+        var ann = await store.Directory.FindAccountAsync("ann", d, Cancelled);
+        var inbox = await store.Folders.LoadAsync(ann!.Id.Mailbox, FolderId.Inbox, Cancelled);
+        var body = inbox!.Messages().First().Body.Value;
+        await node.SqlAsync(FormattableString.Invariant($"UPDATE body SET head = substr(head, 2) WHERE id = {body}"));
+        var backup = await node.BackUpAsync();
+        await node.OkAsync($"user remove ann@{d} --for-good");
+
+        await node.RefusedAsync("1 messages of the backup could not be restored", $"tenant restore-backup {d}", backup);
+
+        Assert.Single(await node.DescribeAsync($"ann@{d}"));
+        await node.RefusedAsync("Restore.BucketCopy", $"tenant restore-backup {d} --use-bucket-copy", backup);
+    }
+
+    [Fact]
     public async Task A_message_that_is_erased_during_the_restore_counts_as_missing()
     {
         var bodies = node.Running.Node.Store.Bodies;
@@ -78,7 +125,7 @@ public abstract class BackupRestoreSuite(ManagedNode node)
         var present = new PresentMessages(bodies, headOctets: 4);
         present.Add(Imap.StoredMessages.View(erased));
 
-        Assert.False(await present.TryMatchAsync(0, 4, "mail"u8.ToArray(), FolderId.Inbox, [], Cancelled));
+        Assert.Null(await present.MatchAsync(0, 4, "mail"u8.ToArray(), FolderId.Inbox, [], Cancelled));
     }
 
     [Fact]

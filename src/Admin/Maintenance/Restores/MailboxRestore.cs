@@ -7,60 +7,135 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Storage.Backups;
+using MailCluster.Storage.Repair;
 
 namespace MailCluster.Admin.Maintenance.Restores;
 
+/// <summary>What the mailboxes of one restore have in common.</summary>
+/// <param name="HeadOctets">The bytes of a message that may travel to another node with its request.</param>
+internal sealed record MailRestoreDependencies(
+    IMailStore Store, OpenFolders Folders, RestoreRepair Repair, BackupStart Start, BackupLineage Lineage,
+    int HeadOctets, bool IsDryRun);
+
+/// <summary>What has become of a saved message.</summary>
+/// <param name="IsRestored">The mailbox lacked it, and has it again.</param>
+/// <param name="Problem">Why it is not restored, although the mailbox may lack it.</param>
+internal readonly record struct MessageResult(bool IsRestored, string? Problem = null);
+
 /// <summary>
 /// Puts the messages of a backup into a mailbox that lacks them. The mailbox's owner gives each a new UID and a new
-/// unique-id, so no id that a client has seen disappear comes back (invariant I4).
+/// unique-id, so no id that a client has seen disappear comes back (invariant I4). A message that the mailbox has but
+/// cannot read is repaired in place, and is never added a second time (decision 101).
 /// </summary>
-/// <param name="headOctets">The bytes of a message that may travel to another node with its request.</param>
-internal sealed class MailboxRestore(
-    MailboxId mailbox, IMailStore store, OpenFolders folders, int headOctets, bool isDryRun)
+internal sealed class MailboxRestore(MailboxId mailbox, MailRestoreDependencies restore)
 {
-    private readonly PresentMessages _present = new(store.Bodies, headOctets);
-    private readonly Dictionary<int, FolderId> _targetFolders = [];
+    private const string Undecided =
+        "The mailbox has an unreadable message of the same date and size, which may or may not be this one. Delete "
+        + "that message to get this one.";
 
-    /// <summary>Creates the folders that are missing, and lists the messages that are present.</summary>
+    private readonly PresentMessages _present = new(restore.Store.Bodies, restore.HeadOctets, restore.IsDryRun);
+    private readonly Dictionary<int, FolderId> _targetFolders = [];
+    private Dictionary<FolderId, string> _folderNames = [];
+    private HashSet<long> _twins = [];
+
+    public IReadOnlyList<PresentMessage> Present => _present.All;
+
+    /// <summary>Creates the missing folders, lists the present messages, and repairs those that it can.</summary>
     /// <param name="isSame">The mailbox is the one that was saved, so a renamed folder is known by its id.</param>
     /// <returns>False if the mailbox has no room for more folders. Their messages then go to INBOX.</returns>
     /// <exception cref="StoreUnavailableException">The mailbox cannot be changed now.</exception>
-    public async Task<bool> PrepareAsync(SavedFolder[] saved, bool isSame, CancellationToken cancellationToken)
+    public async Task<bool> PrepareAsync(SavedUser user, bool isSame, CancellationToken cancellationToken)
     {
-        var (outcome, existing) = isDryRun
-            ? (ChangeOutcome.Done, await store.Folders.ListAsync(mailbox, withCounts: false, cancellationToken))
-            : await new FolderSetup(folders).ApplyAsync(mailbox, Plan, cancellationToken);
-        if (isDryRun && existing is null)
+        SavedFolder[] wanted = [.. user.Folders.Where(folder => restore.Start.Includes(folder.Name))];
+        var (outcome, existing) = await CreateFoldersAsync(wanted, isSame, cancellationToken);
+        if (existing is null)
         {
             return true;
         }
 
-        existing ??= (outcome == ChangeOutcome.LimitReached
-            ? await folders.ListAsync(mailbox, withCounts: false, cancellationToken)
-            : null) ?? throw new StoreUnavailableException("The folders of a mailbox could not be created.");
-        var (byId, byName) = (existing.Folders.ToLookup(static row => row.Id.Value), Names(existing));
-        foreach (var folder in saved)
-        {
-            _targetFolders[folder.Id] = ((isSame ? byId[folder.Id].FirstOrDefault() : null)
-                ?? byName[FolderName.Normalize(folder.Name)].FirstOrDefault()
-                ?? existing.Folders.FirstOrDefault(
-                    row => row.SpecialUse is not null && row.SpecialUse == folder.SpecialUse))
-                ?.Id ?? (isDryRun ? default : FolderId.Inbox);
-        }
-
+        MapFolders(user.Folders, existing, isSame);
+        _folderNames = existing.Folders.ToDictionary(static row => row.Id, static row => row.Name);
+        _twins = [.. user.Twins ?? []];
         foreach (var row in existing.Folders)
         {
-            if (await store.Folders.LoadAsync(mailbox, row.Id, cancellationToken) is { } view)
+            if (await restore.Store.Folders.LoadAsync(mailbox, row.Id, cancellationToken) is { } view)
             {
                 _present.Add(view);
             }
         }
 
+        var included = existing.Folders.Where(row => restore.Start.Includes(row.Name)).Select(static row => row.Id)
+            .Concat(wanted.Select(folder => TargetFolderOf(folder.Id))).ToHashSet();
+        await CheckAsync(
+            _present.All.Where(message => restore.Start.Folder is null || included.Contains(message.Folder)),
+            cancellationToken);
         return outcome == ChangeOutcome.Done;
+    }
+
+    /// <exception cref="StoreUnavailableException">The message may or may not have been stored.</exception>
+    /// <exception cref="ObjectStoreException">The object store is unavailable.</exception>
+    public async Task<MessageResult> RestoreAsync(
+        SavedMessage message, Stream content, CancellationToken cancellationToken)
+    {
+        if (restore.Start.Folder is not null)
+        {
+            // The message may have been moved to a folder that has not been checked.
+            await CheckAsync(_present.Alike(message.Date, message.Octets), cancellationToken);
+        }
+
+        if (Match(message, SameBody(message).Where(static each => each.Damage is not null)) is { } damaged)
+        {
+            if (damaged.IsUnreadable)
+            {
+                await restore.Repair.TryBackupAsync(damaged.Damage!, message, content, cancellationToken);
+            }
+
+            return ResultOf(damaged);
+        }
+
+        try
+        {
+            return await RestoreReadableAsync(message, content, cancellationToken);
+        }
+        catch (ObjectStoreException failure)
+        {
+            restore.Repair.ThrowUnlessUnreadable(failure);
+            return Match(message, SameBody(message)) is { } same ? ResultOf(same) : new(false, failure.Message);
+        }
+    }
+
+    public string? NameOf(FolderId folder) => _folderNames.GetValueOrDefault(folder);
+
+    private static ILookup<string, FolderRow> Names(MailboxFolders existing) =>
+        existing.Folders.ToLookup(static row => FolderName.Normalize(row.Name));
+
+    /// <summary>A message whose notice was deleted returns at the end of the restore, if it can be read.</summary>
+    private static MessageResult ResultOf(PresentMessage match) =>
+        new(match is { IsDeleted: true, IsUnreadable: false });
+
+    /// <returns>In a dry run, no folders if the mailbox does not exist yet.</returns>
+    private async Task<(ChangeOutcome Outcome, MailboxFolders? Existing)> CreateFoldersAsync(
+        SavedFolder[] saved, bool isSame, CancellationToken cancellationToken)
+    {
+        if (restore.IsDryRun)
+        {
+            var listed = await restore.Store.Folders.ListAsync(mailbox, withCounts: false, cancellationToken);
+            return (ChangeOutcome.Done, listed);
+        }
+
+        var (outcome, existing) = await new FolderSetup(restore.Folders).ApplyAsync(mailbox, Plan, cancellationToken);
+        if (existing is null && outcome == ChangeOutcome.LimitReached)
+        {
+            existing = await restore.Folders.ListAsync(mailbox, withCounts: false, cancellationToken);
+        }
+
+        return (
+            outcome, existing ?? throw new StoreUnavailableException("The folders of a mailbox could not be created."));
 
         FolderPlan Plan(MailboxFolders now)
         {
-            var (ids, names) = (now.Folders.Select(static row => row.Id.Value).ToHashSet(), Names(now));
+            var ids = now.Folders.Select(static row => row.Id.Value).ToHashSet();
+            var names = Names(now);
             RequestedFolder[] missing =
             [
                 .. saved.Where(folder => !(isSame && ids.Contains(folder.Id)) && !names.Contains(folder.Name))
@@ -70,30 +145,103 @@ internal sealed class MailboxRestore(
         }
     }
 
-    /// <returns>False if the mailbox has the message already.</returns>
-    /// <exception cref="StoreUnavailableException">The message may or may not have been stored.</exception>
-    public async Task<bool> RestoreAsync(SavedMessage message, Stream content, CancellationToken cancellationToken)
+    private void MapFolders(SavedFolder[] saved, MailboxFolders existing, bool isSame)
     {
-        await using var unsealed = await UnsealAsync(message, content, cancellationToken);
+        var byId = existing.Folders.ToLookup(static row => row.Id.Value);
+        var byName = Names(existing);
+        foreach (var folder in saved)
+        {
+            var found = (isSame ? byId[folder.Id].FirstOrDefault() : null)
+                ?? byName[FolderName.Normalize(folder.Name)].FirstOrDefault()
+                ?? existing.Folders.FirstOrDefault(
+                    row => row.SpecialUse is not null && row.SpecialUse == folder.SpecialUse);
+            var goesToInbox = !restore.IsDryRun && restore.Start.Includes(folder.Name);
+            _targetFolders[folder.Id] = found?.Id ?? (goesToInbox ? FolderId.Inbox : default);
+        }
+    }
+
+    private async Task CheckAsync(IEnumerable<PresentMessage> messages, CancellationToken cancellationToken)
+    {
+        PresentMessage[] open = [.. messages.Where(static message => !message.IsChecked)];
+        if (open.Length == 0)
+        {
+            return;
+        }
+
+        var damaged = await restore.Repair.CheckAsync(open.Select(static message => message.Body), cancellationToken);
+        foreach (var message in open)
+        {
+            message.IsChecked = true;
+            message.Damage = damaged.GetValueOrDefault(message.Body);
+        }
+    }
+
+    /// <exception cref="ObjectStoreException">The saved message cannot be read. Nothing was stored.</exception>
+    private async Task<MessageResult> RestoreReadableAsync(
+        SavedMessage message, Stream content, CancellationToken cancellationToken)
+    {
+        await using var unsealed = await restore.Repair.UnsealAsync(message, content, cancellationToken);
         await using var copy = message.Head?.Open(unsealed ?? content, message.Octets);
         content = copy ?? unsealed ?? content;
-        using var body =
-            new UploadedBody(new BodyStaging(store.Bodies, store.Committer) { MayBeLocal = true }, headOctets);
+        var staging = new BodyStaging(restore.Store.Bodies, restore.Store.Committer) { MayBeLocal = true };
+        using var body = new UploadedBody(staging, restore.HeadOctets);
         await body.ReadHeadAsync(content, cancellationToken);
         var folder = TargetFolderOf(message.Folder);
-        if (await _present.TryMatchAsync(
-            message.Date, message.Octets, body.Head, folder, message.CopiesIn.Select(TargetFolderOf),
-            cancellationToken))
+        var match = await _present.MatchAsync(
+            message.Date, message.Octets, body.Head, folder, ReservedFor(message), cancellationToken);
+        match ??= Match(message, SameBody(message).Where(static each => each.Damage is not null));
+        if (match is not null)
         {
-            return false;
+            return ResultOf(match);
+        }
+
+        if (Match(message, Incomparable(message)) is { } alike)
+        {
+            return new(false, alike.IsUnreadable ? Undecided : null);
+        }
+
+        await StoreAsync(folder, message, body, content, cancellationToken);
+        return new(true);
+    }
+
+    /// <summary>Returns the present messages that are known to have the very body of a saved one.</summary>
+    private IEnumerable<PresentMessage> SameBody(SavedMessage message) => restore.Lineage.Shares(message.Body)
+        ? _present.Alike(message.Date, message.Octets).Where(each => each.Body == message.Body)
+        : [];
+
+    /// <summary>Returns the unreadable messages that may be this one under a new id, as after a restore.</summary>
+    private IEnumerable<PresentMessage> Incomparable(SavedMessage message)
+    {
+        var unread = _present.Alike(message.Date, message.Octets)
+            .Where(static each => each is { Damage: not null, IsDeleted: false, IsCompared: false });
+        return unread.Where(each => !IsInBackup(each.Body));
+
+        bool IsInBackup(long body) => restore.Lineage.Shares(body) && (body == message.Body || _twins.Contains(body));
+    }
+
+    private PresentMessage? Match(SavedMessage message, IEnumerable<PresentMessage> candidates) =>
+        PresentMessages.Match(candidates, TargetFolderOf(message.Folder), ReservedFor(message));
+
+    private IEnumerable<FolderId> ReservedFor(SavedMessage message) => message.CopiesIn.Select(TargetFolderOf);
+
+    private FolderId TargetFolderOf(int saved) => _targetFolders.GetValueOrDefault(saved, FolderId.Inbox);
+
+    private async Task StoreAsync(
+        FolderId folder, SavedMessage message, UploadedBody body, Stream rest, CancellationToken cancellationToken)
+    {
+        if (restore.IsDryRun)
+        {
+            // Only reading the rest shows whether the object of a large message is intact.
+            await rest.CopyToAsync(Stream.Null, cancellationToken);
+            return;
         }
 
         try
         {
-            return isDryRun
-                || (await body.TryReadRestAsync(content, cancellationToken) && await TryPutAsync(folder, message, body))
-                ? true
-                : throw new StoreUnavailableException("A mailbox did not accept a message.");
+            if (!await body.TryReadRestAsync(rest, cancellationToken) || !await TryPutAsync(folder, message, body))
+            {
+                throw new StoreUnavailableException("A mailbox did not accept a message.");
+            }
         }
         catch
         {
@@ -102,22 +250,6 @@ internal sealed class MailboxRestore(
             throw;
         }
     }
-
-    private static ILookup<string, FolderRow> Names(MailboxFolders existing) =>
-        existing.Folders.ToLookup(static row => FolderName.Normalize(row.Name));
-
-    /// <summary>Returns null if the message is not sealed.</summary>
-    private async Task<Stream?> UnsealAsync(SavedMessage message, Stream content, CancellationToken cancellationToken)
-    {
-        if (message.Seal is not { } seal)
-        {
-            return null;
-        }
-
-        return await seal.OpenAsync(store.Bodies, content, cancellationToken);
-    }
-
-    private FolderId TargetFolderOf(int saved) => _targetFolders.GetValueOrDefault(saved, FolderId.Inbox);
 
     private async Task<bool> TryPutAsync(FolderId folder, SavedMessage message, UploadedBody body)
     {
@@ -131,12 +263,12 @@ internal sealed class MailboxRestore(
         var change = new MailboxChange.Import(folder, put, $"backup {Guid.NewGuid():N}", null, default, default);
         try
         {
-            var changed = await folders.ChangeAsync(mailbox, change, [insert]);
+            var changed = await restore.Folders.ChangeAsync(mailbox, change, [insert]);
             if (changed.Outcome == ChangeOutcome.LimitReached)
             {
                 // The mailbox has no room for more keywords. The mail matters more than its labels.
-                changed =
-                    await folders.ChangeAsync(mailbox, change with { Message = put with { Keywords = [] } }, [insert]);
+                var unlabelled = change with { Message = put with { Keywords = [] } };
+                changed = await restore.Folders.ChangeAsync(mailbox, unlabelled, [insert]);
             }
 
             return changed.Outcome == ChangeOutcome.Done;

@@ -47,6 +47,16 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
         Description = "Leaves out the domains, users and aliases that were removed after the backup",
     };
 
+    private readonly Option<string?> _folder = new("--folder")
+    {
+        Description = "Restores only the mail of this folder and its subfolders, by its name in the backup",
+    };
+
+    private readonly Option<bool> _bucketCopy = new("--use-bucket-copy")
+    {
+        Description = "Also looks for lost objects in the copy of the bucket that Restore.BucketCopy names",
+    };
+
     private readonly Option<bool> _dryRun = new("--dry-run")
     {
         Description = "Shows what would be brought back, and changes nothing",
@@ -99,6 +109,30 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
         });
     }
 
+    private static IEnumerable<string> Shortfalls(RestoreView view)
+    {
+        if (view.LeftOut > 0)
+        {
+            yield return Invariant(
+                $"{view.LeftOut:N0} domains or users with {view.Skipped:N0} messages were left out.");
+        }
+
+        if (view.NotRestored > 0)
+        {
+            yield return Invariant($"{view.NotRestored:N0} messages of the backup could not be restored.");
+        }
+
+        if (view.Unreadable > 0)
+        {
+            yield return Invariant($"{view.Unreadable:N0} messages stay unreadable.");
+        }
+
+        if (view.NotRestored + view.Unreadable > 0)
+        {
+            yield return "Another backup or a copy of the bucket (--use-bucket-copy) may have them.";
+        }
+    }
+
     private static async Task<RestoreView> FollowAsync(
         AdminClient client, NewRestore wanted, bool isDryRun, Action<long, long> progress,
         CancellationToken cancellationToken)
@@ -123,6 +157,17 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
         return view;
     }
 
+    /// <summary>Sends only the start as a dry run, because the refusal of a large upload would not arrive.</summary>
+    private static async Task CheckBucketCopyAsync(
+        AdminClient client, IAsyncEnumerable<BackupEntry> entries, CancellationToken cancellationToken)
+    {
+        using var start = new BackupWire(entries.Take(1), static _ => { });
+        start.Headers.ContentType = new(BackupWire.MediaType);
+        _ = await client.PostAsync(
+            "restores/upload?dryRun=true&useBucketCopy=true", start, Timeout.InfiniteTimeSpan,
+            RestoreJson.Default.RestoreView, cancellationToken);
+    }
+
     /// <summary>Checks the key here too, because the node's refusal of a large upload would not arrive.</summary>
     private async Task<BackupSelection> SelectAsync(
         AdminClient client, BackupReader backup, NewRestore wanted, ParseResult arguments,
@@ -133,7 +178,7 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
             await backup.UseKeyAsync(keyFile, cancellationToken);
         }
 
-        var found = await BackupSources.SelectAsync(backup, wanted.Tenant, wanted.Mailbox, cancellationToken);
+        var found = await BackupSources.SelectAsync(backup, wanted, cancellationToken);
         var selection = found.Value ?? throw new CommandException(ExitCode.NoInput, found.Refusal!.Detail);
         if (arguments.GetValue(_withoutPasswords) || selection.Start.PasswordKey is not { } key)
         {
@@ -149,11 +194,17 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
         CancellationToken cancellationToken)
     {
         var selection = await SelectAsync(client, backup, wanted, arguments, cancellationToken);
+        if (wanted.UseBucketCopy)
+        {
+            await CheckBucketCopyAsync(client, backup.ReadAsync(selection, cancellationToken), cancellationToken);
+        }
+
         using var content = new BackupWire(
             backup.ReadAsync(selection, cancellationToken), sent => progress(sent, selection.Start.Messages));
         content.Headers.ContentType = new(BackupWire.MediaType);
         var query = new UrlQuery("restores/upload").Add("noRevive", wanted.NoRevive ? "true" : null)
-            .Add("dryRun", arguments.GetValue(_dryRun) ? "true" : null);
+            .Add("dryRun", arguments.GetValue(_dryRun) ? "true" : null)
+            .Add("useBucketCopy", wanted.UseBucketCopy ? "true" : null);
         try
         {
             return await client.PostAsync(
@@ -186,7 +237,8 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
                 ? "Restores a tenant's missing domains, users, aliases and mail from a backup, while the node runs"
                 : "Restores a mailbox's missing folders and messages from a backup, while the node runs")
         {
-            _name, _file, _database, _backup, _masterKey, _withoutPasswords, _noRevive, _dryRun, _json,
+            _name, _file, _database, _backup, _masterKey, _withoutPasswords, _noRevive, _folder, _bucketCopy, _dryRun,
+            _json,
         };
         var start = isTenant ? "tenant restore-backup 'Example Ltd'" : "mailbox restore-backup ann@example.test";
         command.SetExamples(
@@ -218,7 +270,7 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
         var name = arguments.GetRequiredValue(_name);
         var wanted = new NewRestore(
             arguments.GetValue(_backup) ?? "", isTenant ? name : null, isTenant ? null : name,
-            arguments.GetValue(_noRevive));
+            arguments.GetValue(_noRevive), arguments.GetValue(_folder), arguments.GetValue(_bucketCopy));
         var isDryRun = arguments.GetValue(_dryRun);
         try
         {
@@ -253,6 +305,11 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
                 terminal.Error.WriteLine($"Warning: {warning}");
             }
 
+            foreach (var problem in view.Problems)
+            {
+                terminal.Line(problem);
+            }
+
             var (were, back) = view.DryRun ? ("would be", "Would bring back") : ("were", "Brought back");
             foreach (var line in view.Revived.Select(entry => $"{back}: {entry}")
                 .Concat(view.NotRevived.Select(static entry => $"Stays removed: {entry}")))
@@ -264,6 +321,11 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
                 Invariant($"{view.Subject}: {view.Restored:N0} messages {were} restored, and {view.AlreadyThere:N0} ")
                 + $"were still there. {(view.DryRun ? "To add" : "Added")} again: "
                 + Invariant($"{view.NewDomains:N0} domains, {view.NewUsers:N0} users, {view.NewAliases:N0} aliases."));
+            if (view.Repaired > 0)
+            {
+                terminal.Line(Invariant($"{view.Repaired:N0} unreadable messages {were} repaired."));
+            }
+
             if (view.RestoredItems > 0)
             {
                 terminal.Line(Invariant($"{view.RestoredItems:N0} events, tasks and contacts {were} restored."));
@@ -275,13 +337,15 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
             }
         }
 
-        if (view.Error is not null || view.LeftOut > 0)
+        if (view.Error is { } error)
         {
             throw new CommandException(
-                ExitCode.Refused,
-                view.Error is { } error
-                    ? $"The restore failed: {error} Repeat it; no message will be restored twice."
-                    : Invariant($"{view.LeftOut:N0} domains or users with {view.Skipped:N0} messages were left out."));
+                ExitCode.Refused, $"The restore failed: {error} Repeat it; no message will be restored twice.");
+        }
+
+        if (view.IsPartial)
+        {
+            throw new CommandException(ExitCode.Refused, string.Join(' ', Shortfalls(view)));
         }
     }
 }

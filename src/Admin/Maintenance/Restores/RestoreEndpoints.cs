@@ -25,8 +25,8 @@ internal static class RestoreEndpoints
                         .CreatedAsync(started => ["restores", FormattableString.Invariant($"{started.Id}")]))
             .Describe("startRestore", "Starts to restore one tenant or mailbox from a backup", 404, 409)
             .WithDescription(
-                "Adds the domains, users, aliases, folders and messages that are missing, and changes nothing else. "
-                + "The restore continues in the background; getRestore shows its progress on any node.");
+                "Adds the domains, users, aliases, folders and messages that are missing, and repairs unreadable "
+                + "messages. The restore continues in the background; getRestore shows its progress on any node.");
         api.MapPost("/restores/preview",
                 (NewRestore wanted, Caller caller, RestoreOperations restores, CancellationToken cancel) =>
                     restores.StartAsync(caller, wanted, isDryRun: true, cancel).OkAsync())
@@ -36,9 +36,11 @@ internal static class RestoreEndpoints
                     restores.FindAsync(caller, id, cancel).OkAsync())
             .Describe("getRestore", "Shows the progress or the result of a restore", 404);
         api.MapPost("/restores/upload",
-                (HttpRequest request, bool? noRevive, bool? dryRun, Caller caller, RestoreOperations restores,
-                    CancellationToken cancel) =>
-                    restores.UploadAsync(caller, request.Body, noRevive != true, dryRun == true, cancel).OkAsync())
+                (HttpRequest request, bool? noRevive, bool? dryRun, bool? useBucketCopy, Caller caller,
+                    RestoreOperations restores, CancellationToken cancel) =>
+                    restores.UploadAsync(
+                        caller, request.Body, new(noRevive != true, dryRun == true, useBucketCopy == true), cancel)
+                        .OkAsync())
             .Describe("uploadRestore", "Restores a tenant or mailbox that the command line reads from a backup", 409)
             .WithDescription("The form of the content is internal to the command line.")
             .WithMetadata(new DisableRequestSizeLimitAttribute())

@@ -7,6 +7,7 @@ using MailCluster.Admin.Operations;
 using MailCluster.Intake;
 using MailCluster.Storage.Backups;
 using MailCluster.Storage.Declarations;
+using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Maintenance;
@@ -20,7 +21,8 @@ namespace MailCluster.Admin.Maintenance.Restores;
 internal sealed partial class RestoreJobs(
     RestoreJobStore jobs, ISqlEngine engine, IMailStore store, OpenFolders folders, DeliveryOptions delivery,
     CollectionRestore collections, IResourceShortage resources, IHostApplicationLifetime lifetime, TimeProvider time,
-    SecretProtector secrets, TerminationStore terminations, ILogger<RestoreJobs> log)
+    SecretProtector secrets, TerminationStore terminations, BodyStorage bodies, BackupSources sources,
+    ILogger<RestoreJobs> log)
 {
     private const string Stopped = "The node that ran the restore has stopped, or the upload was broken off.";
 
@@ -37,9 +39,9 @@ internal sealed partial class RestoreJobs(
 
     /// <summary>Records a new job, together with its audit entry. A dry run is not recorded.</summary>
     public async Task<Outcome<RestoreRun>> BeginAsync(
-        Caller caller, string backup, BackupStart start, bool revives, bool isDryRun,
-        CancellationToken cancellationToken)
+        Caller caller, string backup, BackupStart start, RestoreRequest request, CancellationToken cancellationToken)
     {
+        var (revives, isDryRun, usesBucketCopy) = request;
         if (resources.Reason is { } shortage)
         {
             return new Refusal(RefusalKind.Unavailable, "The node is not accepting messages", shortage);
@@ -66,16 +68,40 @@ internal sealed partial class RestoreJobs(
             return refusal;
         }
 
+        var lineage = await engine.ReadAsync(
+            session => BackupLineage.ReadAsync(session, start.History), cancellationToken);
+        if (usesBucketCopy && await sources.CheckBucketCopyAsync(bodies.Bucket, cancellationToken) is { } noCopy)
+        {
+            return noCopy;
+        }
+
         var view = new RestoreView(
             0, RestoreView.Running, backup, start.Mailbox ?? start.Tenant.Name, time.GetUtcNow(), start.Messages);
         using var audit = caller.Audit(
             start.Mailbox is null ? "tenant.restore-backup" : "mailbox.restore-backup",
             tenant, view.Subject).Set("backup", null, backup);
-        return (isDryRun ? 0 : await jobs.TryBeginAsync(Text(view), cancellationToken)) is { } id
-            ? new RestoreRun(
-                caller, start, directory, mailbox => new(mailbox, store, folders, delivery.ImportedHeadMax, isDryRun),
-                collections, view with { Id = id, DryRun = isDryRun }, revives)
-            : Refusal.Conflict("Another restore is running", "Only one runs at a time. Try again when it has ended.");
+        if (start.Folder is not null)
+        {
+            _ = audit.Set("folder", null, start.Folder);
+        }
+
+        long? id = 0;
+        if (!isDryRun)
+        {
+            id = await jobs.TryBeginAsync(Text(view), cancellationToken);
+        }
+
+        if (id is null)
+        {
+            return Refusal.Conflict(
+                "Another restore is running", "Only one runs at a time. Try again when it has ended.");
+        }
+
+        var copy = usesBucketCopy ? sources.OpenBucketCopy() : null;
+        var mail = new MailRestoreDependencies(
+            store, folders, new(bodies, copy, isDryRun, time), start, lineage, delivery.ImportedHeadMax, isDryRun);
+        return new RestoreRun(
+            caller, start, directory, mail, collections, view with { Id = id.Value, DryRun = isDryRun }, revives, copy);
     }
 
     /// <summary>Returns when the job has ended. A failure is part of the result.</summary>
@@ -107,7 +133,7 @@ internal sealed partial class RestoreJobs(
         _ = await TryReportAsync(view);
         if (!view.DryRun)
         {
-            Ended(log, view.Subject, error ?? "It is complete.", view.Restored);
+            Ended(log, view.Subject, error ?? ResultOf(view), view.Restored);
         }
 
         return view;
@@ -117,6 +143,9 @@ internal sealed partial class RestoreJobs(
     private static Func<DeclaredTable, SavedRow, string?> CheckOf(Refusal? denied) => (table, row) =>
         denied is not null && AccessTables.Contains(table.Name)
             ? "a token that expires cannot restore it" : SettingChecks.FindProblem(table, row);
+
+    private static string ResultOf(RestoreView view) =>
+        view.Unreadable + view.NotRestored > 0 ? "Some messages could not be read." : "It is complete.";
 
     private static string Text(RestoreView view) => JsonSerializer.Serialize(view, RestoreJson.Default.RestoreView);
 
@@ -132,7 +161,7 @@ internal sealed partial class RestoreJobs(
 
     private string Explain(Exception failure)
     {
-        if (failure is StoreUnavailableException or InvalidDataException or JsonException)
+        if (failure is StoreUnavailableException or ObjectStoreException or InvalidDataException or JsonException)
         {
             return failure.Message;
         }

@@ -17,7 +17,16 @@ internal sealed record NewRestore(
     [property: Description("The mailbox to restore, by its address in the backup")] string? Mailbox = null,
     [property: Description("Leaves out the domains, users and aliases that no longer exist")]
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    bool NoRevive = false);
+    bool NoRevive = false,
+    [property: Description("Restores only the mail of this folder and its subfolders, by its name in the backup")]
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    string? Folder = null,
+    [property: Description("Also looks for lost objects in the copy of the bucket that Restore.BucketCopy names")]
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    bool UseBucketCopy = false);
+
+/// <param name="Revives">Adds the domains, users and aliases that no longer exist.</param>
+internal sealed record RestoreRequest(bool Revives, bool IsDryRun, bool UsesBucketCopy);
 
 internal sealed record RestoreView(
     long Id,
@@ -39,6 +48,18 @@ internal sealed record RestoreView(
 
     [Description("The messages of users that were left out; see the warnings")]
     public long Skipped { get; init; }
+
+    [Description("The messages of the mailboxes that were unreadable and have been repaired")]
+    public long Repaired { get; init; }
+
+    [Description("The messages of the mailboxes that stay unreadable; see the problems")]
+    public long Unreadable { get; init; }
+
+    [Description("The messages of the backup that could not be read or compared; see the problems")]
+    public long NotRestored { get; init; }
+
+    [Description("The first 1,000 messages that stay unreadable or were not restored, each with its reason")]
+    public IReadOnlyList<string> Problems { get => field ?? []; init; }
 
     [Description("The events, tasks and contacts that were missing and are back")]
     public long RestoredItems { get; init; }
@@ -67,7 +88,9 @@ internal sealed record RestoreView(
     [Description("Why the restore failed. Repeating it continues where it stopped")]
     public string? Error { get; init; }
 
-    internal long Handled => Restored + AlreadyThere + Skipped;
+    internal long Handled => Restored + AlreadyThere + Skipped + NotRestored;
+
+    internal bool IsPartial => LeftOut + Unreadable + NotRestored > 0;
 }
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]

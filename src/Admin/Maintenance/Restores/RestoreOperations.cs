@@ -16,6 +16,8 @@ namespace MailCluster.Admin.Maintenance.Restores;
 /// </summary>
 internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs, RestoreJobStore store)
 {
+    public bool HasBucketCopy => sources.HasBucketCopy;
+
     public async Task<Outcome<Page<BackupView>>> ListBackupsAsync(Caller caller, CancellationToken cancellationToken)
     {
         if (caller.Require(Permission.ReadHost) is { } denied)
@@ -83,7 +85,7 @@ internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs,
     /// Restores what the command line has read from a backup on its own machine, and waits for the end.
     /// </summary>
     public async Task<Outcome<RestoreView>> UploadAsync(
-        Caller caller, Stream content, bool revives, bool isDryRun, CancellationToken cancellationToken)
+        Caller caller, Stream content, RestoreRequest request, CancellationToken cancellationToken)
     {
         if (caller.Require(Permission.ChangeHost) is { } denied)
         {
@@ -98,7 +100,7 @@ internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs,
                 "The content", "Send it with \"mailcluster tenant restore-backup\" of the same version as the node.");
         }
 
-        var run = await jobs.BeginAsync(caller, "upload", start, revives, isDryRun, cancellationToken);
+        var run = await jobs.BeginAsync(caller, "upload", start, request, cancellationToken);
         if (run.IsRefused)
         {
             return run.Refusal;
@@ -140,7 +142,7 @@ internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs,
                     return Refusal.NotFound("backup", wanted.Backup);
                 }
 
-                selection = await BackupSources.SelectAsync(backup, wanted.Tenant, wanted.Mailbox, cancellationToken);
+                selection = await BackupSources.SelectAsync(backup, wanted, cancellationToken);
             }
             catch (Exception failure) when (failure is StoreOpenException or StoreUnavailableException)
             {
@@ -152,8 +154,8 @@ internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs,
                 return selection.Refusal;
             }
 
-            var run = await jobs.BeginAsync(
-                caller, wanted.Backup, selection.Value.Start, !wanted.NoRevive, isDryRun, cancellationToken);
+            var request = new RestoreRequest(!wanted.NoRevive, isDryRun, wanted.UseBucketCopy);
+            var run = await jobs.BeginAsync(caller, wanted.Backup, selection.Value.Start, request, cancellationToken);
             if (run.IsRefused)
             {
                 return run.Refusal;

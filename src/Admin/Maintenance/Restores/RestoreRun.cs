@@ -10,13 +10,14 @@ using MailCluster.Storage.Stores.Migration.Settings;
 namespace MailCluster.Admin.Maintenance.Restores;
 
 /// <summary>Applies the entries of one backup to the running store, in their order, and counts what it does.</summary>
-/// <param name="open">Creates the object that restores the messages of a mailbox.</param>
+/// <param name="bucketCopy">The run closes it. Null if no copy of the bucket is used.</param>
 internal sealed class RestoreRun(
-    Caller caller, BackupStart start, DirectoryRestore directory, Func<MailboxId, MailboxRestore> open,
-    CollectionRestore collections, RestoreView first, bool revives)
+    Caller caller, BackupStart start, DirectoryRestore directory, MailRestoreDependencies mail,
+    CollectionRestore collections, RestoreView first, bool revives, IDisposable? bucketCopy)
 {
     private const int WarningsMax = 100;
     private const int NamesMax = 10_000;
+    private const int ProblemsMax = 1000;
 
     /// <summary>The aliases of the current domain that have been named.</summary>
     private readonly HashSet<string> _aliases = [];
@@ -28,14 +29,17 @@ internal sealed class RestoreRun(
     private Placed<DomainRecord>? _domain;
     private MailboxRestore? _mailbox;
     private (RestoredUser Record, bool IsSame) _user;
+    private SavedFolder[] _savedFolders = [];
 
     /// <summary>The progress so far. It may be read on any thread.</summary>
     public RestoreView View => _view;
 
     /// <exception cref="StoreUnavailableException">The store or the backup has failed.</exception>
+    /// <exception cref="ObjectStoreException">The bucket or its copy is unavailable.</exception>
     /// <exception cref="InvalidDataException">An entry is damaged or out of order.</exception>
     public async Task RunAsync(IAsyncEnumerator<BackupEntry> entries, CancellationToken cancellationToken)
     {
+        using var copy = bucketCopy;
         _tenant = start.Mailbox is null ? await PlaceTenantAsync(cancellationToken) : null;
         while (await entries.MoveNextAsync())
         {
@@ -53,6 +57,7 @@ internal sealed class RestoreRun(
             });
         }
 
+        FinishMailbox();
         using var audit = caller.Audit("share.restore", _tenant, start.Tenant.Name).Set("restore", null, _view.Id);
         (await directory.FinishAsync(cancellationToken)).ForEach(WarnOf);
     }
@@ -78,7 +83,9 @@ internal sealed class RestoreRun(
 
     private async Task BeginDomainAsync(SavedDomain domain, CancellationToken cancellationToken)
     {
-        (_savedDomain, _domain, _mailbox) = (domain, null, null);
+        FinishMailbox();
+        _savedDomain = domain;
+        _domain = null;
         _aliases.Clear();
 
         // A single user may have moved to another domain, so the saved one is added only when it is needed.
@@ -110,7 +117,7 @@ internal sealed class RestoreRun(
 
     private async Task BeginUserAsync(SavedUser saved, CancellationToken cancellationToken)
     {
-        _mailbox = null;
+        FinishMailbox();
         var address = $"{saved.LocalPart}@{_savedDomain!.Name}";
         var placed = await directory.FindSameAsync(saved, cancellationToken) switch
         {
@@ -130,9 +137,10 @@ internal sealed class RestoreRun(
                 new(OwnerKind.User, user.Mailbox.Value, user.Address), saved.Settings, cancellationToken);
         }
 
-        _mailbox = open(user.Mailbox);
+        _mailbox = new(user.Mailbox, mail);
+        _savedFolders = saved.Folders;
         _user = (user, directory.IsSame(saved, user));
-        if (!await _mailbox.PrepareAsync(saved.Folders, _user.IsSame, cancellationToken))
+        if (!await _mailbox.PrepareAsync(saved, _user.IsSame, cancellationToken))
         {
             Warn($"{user.Address} has reached its folder limit, so the mail of the missing folders goes to INBOX.");
         }
@@ -174,12 +182,45 @@ internal sealed class RestoreRun(
         }
     }
 
-    private async Task RestoreAsync(SavedMessage message, Stream content, CancellationToken cancellationToken) =>
-        _view =
-        _mailbox is null ? _view with { Skipped = _view.Skipped + 1 }
-        : await _mailbox.RestoreAsync(message, content, cancellationToken)
-        ? _view with { Restored = _view.Restored + 1 }
-        : _view with { AlreadyThere = _view.AlreadyThere + 1 };
+    private async Task RestoreAsync(SavedMessage message, Stream content, CancellationToken cancellationToken)
+    {
+        if (_mailbox is null)
+        {
+            _view = _view with { Skipped = _view.Skipped + 1 };
+            return;
+        }
+
+        var result = await _mailbox.RestoreAsync(message, content, cancellationToken);
+        if (result.Problem is { } problem)
+        {
+            var folder = Array.Find(_savedFolders, saved => saved.Id == message.Folder)?.Name;
+            _view = _view with { NotRestored = _view.NotRestored + 1 };
+            Report(UnreadableText.OfSaved(_user.Record.Address, folder, message, problem));
+            return;
+        }
+
+        _view = result.IsRestored
+            ? _view with { Restored = _view.Restored + 1 }
+            : _view with { AlreadyThere = _view.AlreadyThere + 1 };
+    }
+
+    /// <summary>Only now is it known which of the mailbox's messages stay unreadable.</summary>
+    private void FinishMailbox()
+    {
+        if (_mailbox is not { } mailbox)
+        {
+            return;
+        }
+
+        _mailbox = null;
+        var repaired = mailbox.Present.Count(static message => message.Damage is { IsRepaired: true });
+        _view = _view with { Repaired = _view.Repaired + repaired };
+        foreach (var message in mailbox.Present.Where(static message => message.IsUnreadable))
+        {
+            _view = _view with { Unreadable = _view.Unreadable + 1 };
+            Report(UnreadableText.OfPresent(_user.Record.Address, mailbox.NameOf(message.Folder), message));
+        }
+    }
 
     private async Task RestoreAsync(SavedCollection saved, CancellationToken cancellationToken)
     {
@@ -247,6 +288,9 @@ internal sealed class RestoreRun(
 
         return placed;
     }
+
+    private void Report(string problem) =>
+        _view = _view with { Problems = Append(_view.Problems, problem, ProblemsMax) };
 
     private void WarnOf(SettingNote note) => Warn($"Not restored: {note.Setting} of {note.Owner}: {note.Problem}.");
 

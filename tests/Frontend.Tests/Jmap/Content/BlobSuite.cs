@@ -54,7 +54,7 @@ public sealed class PostgresBlobTests(PostgresBlobNode node) : BlobSuite(node), 
             File.Delete(file);
         }
 
-        await CommandRun.ToAsync(Node, "store", "audit", "--confirm-losses");
+        await CommandRun.ToAsync(Node.Running, "store", "audit", "--confirm-losses");
 
         var list = (await ann.CallAsync("Email/get"))["list"]!.AsArray();
 
