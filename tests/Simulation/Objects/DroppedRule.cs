@@ -1,6 +1,6 @@
 namespace MailCluster.Simulation.Objects;
 
-/// <summary>A rule of decision 57 or 99 that a run leaves out, to show that the run would notice.</summary>
+/// <summary>A rule of decision 57, 99 or 100 that a run leaves out, to show that the run would notice.</summary>
 public enum DroppedRule
 {
     None,
@@ -14,4 +14,9 @@ public enum DroppedRule
     AReplacedPackWaitsForBackups,
     APackIsReadBack,
     TheAuditKnowsPacks,
+    AFailedReadOnlySuspects,
+    AFaultMustLastADay,
+    OnlyHealthyTimeCounts,
+    ASuccessEndsTheFault,
+    EarlierPlacesAreTried,
 }
