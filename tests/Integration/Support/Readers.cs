@@ -17,6 +17,15 @@ internal sealed class Readers(NodeChoice nodes, Ledger ledger, int users, int se
     private volatile bool _stopped;
     private int _sessions;
     private int _failed;
+    private int _refused;
+
+    /// <summary>
+    /// If true, a client downloads whole messages with RETR, and deletes whatever it has received, as real ones do.
+    /// </summary>
+    public bool Downloads { get; init; }
+
+    /// <summary>The number of messages that a client asked for, and did not get.</summary>
+    public int Refused => Volatile.Read(ref _refused);
 
     /// <summary>The number of sessions that ran from login to a successful QUIT.</summary>
     public int Sessions => Volatile.Read(ref _sessions);
@@ -121,13 +130,21 @@ internal sealed class Readers(NodeChoice nodes, Ledger ledger, int users, int se
             }
 
             string text = number.ToString(CultureInfo.InvariantCulture);
-            if (!dialogue.Ask($"TOP {text} 0").StartsWith("+OK", StringComparison.Ordinal))
+            if (!dialogue.Ask(Downloads ? $"RETR {text}" : $"TOP {text} 0").StartsWith("+OK", StringComparison.Ordinal))
             {
+                Interlocked.Increment(ref _refused);
                 continue;
             }
 
-            string id = Ledger.IdOf(System.Text.Encoding.Latin1.GetString(dialogue.ReadMultiline()));
-            if (id.Length > 0)
+            string message = System.Text.Encoding.Latin1.GetString(dialogue.ReadMultiline());
+            string id = Ledger.IdOf(message);
+            bool isWhole = message.EndsWith($"{id} 0123456789 0123456789\r\n", StringComparison.Ordinal);
+            if (Downloads && !isWhole)
+            {
+                // The ledger does not learn of this removal, so it reports the message as lost.
+                dialogue.Ask($"DELE {text}", "+OK");
+            }
+            else if (id.Length > 0)
             {
                 dialogue.Ask($"DELE {text}", "+OK");
                 ids.Add(id);
