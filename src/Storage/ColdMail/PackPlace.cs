@@ -32,6 +32,7 @@ internal sealed record PackPlace(string Name, long PackOctets, int Start, int Oc
         }
         catch (CryptographicException failure)
         {
+            RequireKey(header, keys);
             var problem = $"Its part of the pack {Name} cannot be decrypted: {failure.Message}";
             throw ObjectStoreException.OfObject(ObjectFault.Damaged, Name, problem, failure);
         }
@@ -48,5 +49,19 @@ internal sealed record PackPlace(string Name, long PackOctets, int Start, int Oc
         }
 
         return range.Slice((int)(Start - rangeStart), Octets);
+    }
+
+    /// <summary>Throws if the row has no usable key. No answer of the object store could then help.</summary>
+    private static void RequireKey(ReadOnlySpan<byte> header, IKeyWrapper keys)
+    {
+        try
+        {
+            _ = keys.Unwrap(header[SealedHeader.Parse(header).WrappedKey]);
+        }
+        catch (CryptographicException failure)
+        {
+            throw ObjectStoreException.OfDatabase(
+                ObjectFault.Damaged, $"Its row cannot be decrypted: {failure.Message}", failure);
+        }
     }
 }
