@@ -310,7 +310,7 @@ tests:
           - exp_labels: { severity: critical, reason: "damaged" }
             exp_annotations:
               summary: "The object of a stored message is damaged"
-              description: "The message cannot be read. Run `mailcluster store audit`, and restore the objects that it lists from the bucket's backup."
+              description: "Clients get temporary errors for the message until it is readable again, or its loss is confirmed. Run `mailcluster store audit`, and check the S3 server."
               runbook_url: docs/object-storage.md#lost-messages
       - { eval_time: 30m, alertname: MailClusterObjectStoreSlow, exp_alerts: [] }
       - eval_time: 1h
@@ -329,6 +329,31 @@ tests:
               summary: "500 bodies are waiting in the database, and none has been moved for two hours"
               description: "These bodies were stored while the object store was unavailable. Run `mailcluster store status` to see why they are not moved."
       - { eval_time: 45m, alertname: MailClusterObjectsUnreadable, exp_alerts: [] }
+  - name: a suspicion that ends soon raises no alert of its own, and a loss raises one for a day
+    interval: 1m
+    input_series:
+      - { series: 'mailcluster_objects_suspected{instance="node1:8080"}', values: "0x4 3x4 0x9 3x39 0x1500" }
+      - { series: 'mailcluster_objects_lost{instance="node1:8080"}', values: "2x59 5x1500" }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: MailClusterLossSuspected, exp_alerts: [] }
+      - eval_time: 35m
+        alertname: MailClusterLossSuspected
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "3 stored messages cannot be read"
+              description: "They count as lost after 24 hours. Run `mailcluster store audit` to list them, and repair them from a copy of the bucket or a backup."
+              runbook_url: docs/object-storage.md#lost-messages
+      - { eval_time: 35m, alertname: MailClusterLossConfirmed, exp_alerts: [] }
+      - eval_time: 12h
+        alertname: MailClusterLossConfirmed
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "3 stored messages have been recorded as lost in the last day"
+              description: "Their users get notices instead. Run `mailcluster store audit` to list them, and repair them from a copy of the bucket or a backup."
+              runbook_url: docs/object-storage.md#lost-messages
+      - { eval_time: 25h30m, alertname: MailClusterLossConfirmed, exp_alerts: [] }
   - name: a job stays overdue while it moves to another node, and a paused job raises no alert
     interval: 1m
     input_series:

@@ -292,7 +292,22 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The object of a stored message is {{ $labels.reason }}"
-          description: "The message cannot be read. Run `mailcluster store audit`, and restore the objects that it lists from the bucket's backup."
+          description: "Clients get temporary errors for the message until it is readable again, or its loss is confirmed. Run `mailcluster store audit`, and check the S3 server."
+          runbook_url: docs/object-storage.md#lost-messages
+      - alert: MailClusterLossSuspected
+        expr: max(mailcluster_objects_suspected) > 0
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} stored messages cannot be read"
+          description: "They count as lost after 24 hours. Run `mailcluster store audit` to list them, and repair them from a copy of the bucket or a backup."
+          runbook_url: docs/object-storage.md#lost-messages
+      - alert: MailClusterLossConfirmed
+        expr: max(mailcluster_objects_lost - min_over_time(mailcluster_objects_lost[1d])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} stored messages have been recorded as lost in the last day"
+          description: "Their users get notices instead. Run `mailcluster store audit` to list them, and repair them from a copy of the bucket or a backup."
           runbook_url: docs/object-storage.md#lost-messages
       - alert: MailClusterObjectStoreSlow
         expr: >-
