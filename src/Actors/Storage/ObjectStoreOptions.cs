@@ -33,6 +33,9 @@ internal sealed record ObjectStoreOptions(ObjectStoreKind Kind)
 
     public TimeSpan BackupRetention { get; init; } = TimeSpan.FromDays(35);
 
+    /// <summary>How long the database keeps the bytes of a new object that holds old mail (decision 103).</summary>
+    public TimeSpan CopyLag { get; init; }
+
     public long CacheSize { get; init; } = 1L << 30;
 
     /// <summary>The age at which mail is cold (decision 99), or zero if no mail is packed.</summary>

@@ -88,6 +88,10 @@ internal static class ObjectOptions
             AuditRate = reader.Size("AuditRate", preset.AuditRate, 0, long.MaxValue,
                 "The bytes of mail per second that the background audit downloads and authenticates, at least 64 KiB. "
                 + "With 0, it only compares the sizes of objects."),
+            CopyLag = reader.Duration("CopyLag", preset.CopyLag, TimeSpan.Zero, TimeSpan.FromDays(30),
+                "The longest time that a new object needs to reach the bucket's copy at a second site (see "
+                + "second-site.md). When stored mail is packed or moved into a new object, the database keeps its "
+                + "bytes for this long. It must be shorter than BackupRetention. 0 turns it off."),
             CacheSize = reader.Size("CacheSize", preset.CacheSize, 0, long.MaxValue,
                 "The size of this node's cache of objects, in objects-cache in the data directory. 0 turns it off."),
             PackAfter = reader.Duration("PackAfter", preset.PackAfter, TimeSpan.Zero, TimeSpan.FromDays(3650),
@@ -126,6 +130,15 @@ internal static class ObjectOptions
         if (options.AuditRate is > 0 and < AuditRateMin)
         {
             reader.Fault("AuditRate", "0, or at least 64 KiB");
+        }
+
+        if (options.Kind == ObjectStoreKind.None && options.CopyLag > TimeSpan.Zero && !reader.IsSet("Kind"))
+        {
+            reader.Fault("CopyLag", "0, because neither Bucket nor Directory is set");
+        }
+        else if (options.CopyLag > TimeSpan.Zero && options.CopyLag >= options.BackupRetention)
+        {
+            reader.Fault("CopyLag", "less than BackupRetention, because a lagging standby needs released objects");
         }
 
         if (options.Kind != ObjectStoreKind.S3)

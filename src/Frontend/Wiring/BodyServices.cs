@@ -3,6 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage.ColdMail;
 using MailCluster.Storage.ObjectStorage;
+using MailCluster.Storage.Spares;
 
 namespace MailCluster.Frontend.Wiring;
 
@@ -34,6 +35,7 @@ internal static class BodyServices
         {
             services.AddSingleton(bucket.State);
             services.AddSingleton<PackJobs>().AddJobs<PackJobs>(static packs => packs.CreateJobs());
+            services.AddSingleton<SpareJob>().AddJobs<SpareJob>(static spares => [spares.Create()]);
         }
 
         BodyStorage Create() => BodyStorage.Create((SealedBodyStore)store.Bodies, settings, meters, time, loggers);

@@ -35,7 +35,8 @@ internal sealed class PackJobs
         _storage = storage;
         _owners = owners;
         _time = time;
-        var writer = new PackWriter(Engine, storage.Bucket!.Objects, storage.Keys, NewName, PackLimits.Default, time);
+        var writer = new PackWriter(
+            Engine, storage.Bucket!.Objects, storage.Keys, NewName, PackLimits.Default, storage.Bucket.Spares, time);
         var packer = new MailboxPacker(storage.Bodies.Rows, writer, MoveToObjectsAsync, storage.Log);
         var retryAfter = QuarterOfAge(RewritingIntervalMax);
         _packing = new(new Packing(this, packer), retryAfter, time);

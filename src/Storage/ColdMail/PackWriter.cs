@@ -1,6 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 using MailCluster.Storage.ObjectStorage;
+using MailCluster.Storage.Spares;
 
 namespace MailCluster.Storage.ColdMail;
 
@@ -11,7 +12,7 @@ internal readonly record struct PackName(long Id, string Name);
 /// <remarks>Its methods throw <see cref="ObjectStoreException"/> or <see cref="StoreUnavailableException"/>.</remarks>
 internal sealed class PackWriter(
     ISqlEngine engine, IObjectStore objects, IKeyWrapper keys, Func<PackName> newName, PackLimits limits,
-    TimeProvider time)
+    SpareStore spares, TimeProvider time)
 {
     public PackLimits Limits => limits;
 
@@ -74,7 +75,10 @@ internal sealed class PackWriter(
         await objects.PutAsync(pack.Name, new MemoryStream(frames.Array!, 0, frames.Count), cancellationToken)
             .ConfigureAwait(false);
         await VerifyAsync(pack.Name, frames, cancellationToken).ConfigureAwait(false);
+        await spares.KeepAsync(pack.Name, frames.Count, Cut, cancellationToken).ConfigureAwait(false);
         return await engine.WriteAsync(CommitAsync, cancellationToken).ConfigureAwait(false);
+
+        byte[] Cut((long Start, int Octets) range) => frames.Slice((int)range.Start, range.Octets).ToArray();
 
         async ValueTask<IReadOnlyList<PackEntry>> CommitAsync(ISqlSession session)
         {

@@ -28,6 +28,9 @@ internal static class Features
         "loose_object", "unmoved_body", "pack", "packed_body", "message_cache", "text_index", "text_removal",
         "replaced_pack", "body_fault",
 
+        // The bytes of new objects, until a copy of the bucket has them. Their keys are in the rows of the bodies.
+        "spare_object", "spare_piece",
+
         // Triggers and jobs derive these from other tables.
         "counter", "usage_total", "merged_usage", "host_usage", "host_size", "changed_domain", "certificate_checksum",
         "activity",

@@ -68,7 +68,7 @@ internal sealed class BodyMover(
             body.Id, body.Octets, (offset, destination) => FillAsync(body, offset, destination, cancellationToken))
             .ConfigureAwait(false);
         var name = await (toObjects
-            ? writer.PutAsync(file, null, cancellationToken)
+            ? writer.PutStoredAsync(file, cancellationToken)
             : writer.InsertAsync(file, null, cancellationToken)).ConfigureAwait(false);
         return await bodies.Rows.ReplaceAsync(
             body, file.Descriptor, BodyRows.Sealed, name, time.GetUtcNow(), cancellationToken).ConfigureAwait(false);

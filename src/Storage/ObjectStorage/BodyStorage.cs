@@ -4,6 +4,7 @@ using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
 using MailCluster.Storage.Repair;
+using MailCluster.Storage.Spares;
 using Microsoft.Extensions.Logging;
 
 namespace MailCluster.Storage.ObjectStorage;
@@ -45,13 +46,15 @@ internal sealed class BodyStorage : IDisposable
         {
             objects = new MeteredObjectStore(objects ?? Open(options), metrics, time);
             var ownership = new BucketOwnership(engine, objects, bodies.Rows.IsSqlite ? directory : null, time);
+            var spares = new SpareStore(engine, options.CopyLag, time);
             Bucket = new(
-                options, objects, ownership, new(options, metrics, log),
-                new(engine, objects, ownership, options.BackupRetention, time));
+                options, new ObjectsWithSpares(objects, spares), ownership, new(options, metrics, log),
+                new(engine, objects, ownership, options.BackupRetention, time), spares);
         }
 
         _files = new(Path.Combine(directory, "objects-cache"), settings.Objects?.CacheSize ?? 0, metrics);
         _writer = new(bodies.Rows, new(bodies.Secrets), _files, Bucket, time);
+        SpareCheck = Bucket is null ? null : new(engine, Bucket.Spares, objects!, _files, time, log);
         Unmoved = new(engine, time);
         Mover = new(bodies, _writer, settings.SealsAll, metrics, time);
         _sealer = new(engine, _writer, Unmoved, settings.SealsAll, metrics, time, log);
@@ -65,6 +68,9 @@ internal sealed class BodyStorage : IDisposable
 
     /// <summary>Null if the node has no object store.</summary>
     public Bucket? Bucket { get; }
+
+    /// <summary>Null if the node has no object store.</summary>
+    public SpareCheck? SpareCheck { get; }
 
     public UnmovedBodies Unmoved { get; }
 

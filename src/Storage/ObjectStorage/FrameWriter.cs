@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Objects;
+using MailCluster.Storage.Spares;
 
 namespace MailCluster.Storage.ObjectStorage;
 
@@ -35,7 +36,7 @@ internal sealed class SealedFile(long body, byte[] descriptor, FileStream frames
 /// <summary>The object store of a node, with the parts that guard it.</summary>
 internal sealed record Bucket(
     ObjectStoreOptions Options, IObjectStore Objects, BucketOwnership Ownership, ObjectStoreState State,
-    ObjectCollector Collector);
+    ObjectCollector Collector, SpareStore Spares);
 
 /// <summary>Seals large bodies, and stores their frames under a new name.</summary>
 /// <param name="bucket">Null if this node has no object store.</param>
@@ -86,6 +87,14 @@ internal sealed class FrameWriter(BodyRows rows, BodyKeys keys, ObjectCache file
             bucket.State.WriteFailed(failure.Message, octets);
             throw;
         }
+    }
+
+    /// <summary>Works like <see cref="PutAsync"/> for mail that is stored already, and keeps a spare of it.</summary>
+    public async Task<string> PutStoredAsync(SealedFile file, CancellationToken cancellationToken)
+    {
+        var name = await PutAsync(file, null, cancellationToken).ConfigureAwait(false);
+        await bucket!.Spares.KeepAsync(name, file.Frames.Length, file.Read, cancellationToken).ConfigureAwait(false);
+        return name;
     }
 
     /// <summary>Works like <see cref="PutAsync"/>, but stores the frames in the database.</summary>

@@ -302,6 +302,8 @@ public sealed class ConfigurationTests
     [InlineData("""{"Bucket":"mail","Endpoint":"s3.example.test"}""", "Objects:Endpoint")]
     [InlineData("""{"Bucket":"s3://mail","Endpoint":"https://s3.example.test"}""", "Objects:Bucket")]
     [InlineData("""{"Kind":"Directory"}""", "Objects:Directory")]
+    [InlineData("""{"CopyLag":"01:00:00"}""", "Objects:CopyLag")]
+    [InlineData("""{"Directory":"/srv/objects","CopyLag":"01:00:00","BackupRetention":"01:00:00"}""", "CopyLag")]
     [InlineData("""{"Directory":"/srv/objects"}""", "Store:MasterKeyFile")]
     public void Missing_object_store_settings_are_reported(string objects, string path) => Assert.Contains(
         Assert.Throws<ConfigurationFaultException>(() => Load($$$"""{"Store":{"Objects":{{{objects}}} }}"""))

@@ -236,7 +236,8 @@ internal sealed class FaultRun : TimeProvider, IDisposable
     /// <summary>Small packs are continued under a new name, so outdated copies have only their earlier ones.</summary>
     private async Task PackAsync()
     {
-        var writer = new PackWriter(_site, _bucket, _keys, NewName, new(Octets: 4096, Bodies: 40), this);
+        var writer = new PackWriter(
+            _site, _bucket, _keys, NewName, new(Octets: 4096, Bodies: 40), new(_site, TimeSpan.Zero, this), this);
         var packer = new MailboxPacker(
             _rows, writer, static (_, _) => throw new NotSupportedException(), NullLogger.Instance);
         try

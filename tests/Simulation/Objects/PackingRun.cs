@@ -170,7 +170,7 @@ internal sealed class PackingRun(ulong seed, Database empty, DroppedRule dropped
         var store = site.Parts.Query("SELECT id FROM history WHERE number = 1")[0];
         var isLossy = _hasFaults && Chance.OneIn(10);
         var objects = new LossyBucket(site.Parts, isLossy, isReadBack: Dropped != DroppedRule.APackIsReadBack);
-        return new(site.Parts, objects, this, NewName, Limits, this);
+        return new(site.Parts, objects, this, NewName, Limits, new(site.Parts, TimeSpan.Zero, this), this);
 
         // The serial stands for the random part, so that a seed always lists the bucket in the same order.
         PackName NewName()

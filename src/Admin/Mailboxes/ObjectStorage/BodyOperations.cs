@@ -183,6 +183,7 @@ internal sealed class BodyOperations(BodyStorage storage, PackStatus packs, Audi
             return Unavailable(failure);
         }
 
+        await bucket.Spares.CheckAllSoonAsync(cancellationToken);
         await storage.CheckAsync(cancellationToken);
         return await ShowAsync(caller, cancellationToken);
     }

@@ -48,3 +48,8 @@ public sealed class DirectoryFaultTests() : BodyFaultSuite(new(new SqliteEngine(
 [Trait("Group", "objects")]
 public sealed class S3FaultTests(S3Fixture s3)
     : BodyFaultSuite(new(new PostgresEngine(), s3)), IClassFixture<S3Fixture>;
+
+public sealed class DirectorySpareTests() : SpareSuite(new(new SqliteEngine(), null));
+
+[Trait("Group", "objects")]
+public sealed class S3SpareTests(S3Fixture s3) : SpareSuite(new(new PostgresEngine(), s3)), IClassFixture<S3Fixture>;
