@@ -74,7 +74,7 @@ needs() {
     containers)
       echo "${basics[@]}" buildah:buildah crun:crun debootstrap:debootstrap dpkg-scanpackages:dpkg-dev
       echo iptables:iptables conntrack:conntrack dnsmasq:dnsmasq-base haproxy:haproxy ;;
-    objects) echo "${basics[@]}" ;;
+    objects) echo "${basics[@]}" rclone:rclone ;;
     load | packages | upgrades) echo "${basics[@]}" ;;
   esac
 }

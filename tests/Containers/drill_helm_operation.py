@@ -99,7 +99,9 @@ def restore(ledgers):
 
     sh(manual("Stop all nodes", "--replicas 0"))
     sh("dropdb --host=db1 --username=mailcluster mailcluster")
-    sh(manual("Restore PostgreSQL", page="backup.md").split("mailcluster store accept-restore")[0])
+    commands = manual("Restore PostgreSQL", "pg_restore", page="backup.md").split("mailcluster store accept-restore")[0]
+    # The box has no sudo, and its role may create databases. DatabaseRestoreTests plays the command unchanged.
+    sh(commands.replace("sudo -u postgres createdb", "createdb --host=db1 --username=mailcluster"))
     assert "The restore is accepted" in sh(accept)
     cluster.settle(3)
 
