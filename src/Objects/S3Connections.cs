@@ -93,6 +93,13 @@ internal sealed class S3Connections : HttpClientFactory
                     await response.Content.LoadIntoBufferAsync(XmlOctetsMax, cancellationToken).ConfigureAwait(false);
                 }
 
+                if (response.IsSuccessStatusCode && request.RequestUri?.Query is "?lifecycle" or "?lifecycle=")
+                {
+                    using var received = response.Content;
+                    var rules = await received.ReadAsStringAsync(cancellationToken).ConfigureAwait(false);
+                    response.Content = new StringContent(LifecycleXml.Normalize(rules));
+                }
+
                 return response;
             }
             catch

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Security.Authentication;
 using System.Security.Cryptography;
+using System.Text.Json;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
@@ -16,6 +17,8 @@ namespace MailCluster.Objects;
 internal sealed class S3ObjectStore : IObjectStore
 {
     private const int OctetsPerSecondMin = 1024 * 1024;
+
+    private const int MarkerOctetsMax = 16 * 1024;
 
     /// <summary>The pauses before a request is repeated after 503 SlowDown or a similar failure.</summary>
     private static readonly TimeSpan[] Backoff = [TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(400)];
@@ -133,7 +136,23 @@ internal sealed class S3ObjectStore : IObjectStore
             : await TryAsync(
                 stop => _client.GetObjectMetadataAsync(_options.Bucket, ObjectStores.MarkerName, stop),
                 cancellationToken).ConfigureAwait(false) is { VersionId: not (null or "" or "null") };
-        return BucketAdvice.Of(isVersioned, await TryAsync(ReadRulesAsync, cancellationToken).ConfigureAwait(false));
+        var rules = await TryAsync(ReadRulesAsync, cancellationToken).ConfigureAwait(false);
+        var advice = new BucketAdvice(isVersioned, rules)
+        {
+            IsGoogle = _options.Endpoint.TrimEnd('/').EndsWith(".googleapis.com", StringComparison.OrdinalIgnoreCase),
+        };
+        if (rules?.Exists(static rule => RuleScope.Of(rule).Prefix.Length > 0) == true)
+        {
+            advice = advice with { Store = await FindOwnerAsync(cancellationToken).ConfigureAwait(false) };
+        }
+
+        if (rules?.SelectMany(BucketAdvice.ClassesOf).Contains(BucketAdvice.IntelligentTiering) == true)
+        {
+            var hasArchiveTier = await HasArchiveTierAsync(cancellationToken).ConfigureAwait(false);
+            advice = advice with { HasArchiveTier = hasArchiveTier };
+        }
+
+        return advice.Describe();
     }
 
     public void Dispose()
@@ -215,6 +234,34 @@ internal sealed class S3ObjectStore : IObjectStore
         {
             return [];
         }
+    }
+
+    /// <summary>Returns the id of the store that the marker names, or null if it cannot be read.</summary>
+    private async Task<string?> FindOwnerAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var marker = new MemoryStream();
+            _ = await GetAsync(ObjectStores.MarkerName, 0, MarkerOctetsMax, marker, cancellationToken)
+                .ConfigureAwait(false);
+            using var json = JsonDocument.Parse(marker.ToArray());
+            return json.RootElement.TryGetProperty("store", out var store) ? store.GetString() : null;
+        }
+        catch (Exception failure) when (failure is ObjectStoreException or JsonException or InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Each configuration of S3 Intelligent-Tiering turns on an archive tier.</summary>
+    private async Task<bool> HasArchiveTierAsync(CancellationToken cancellationToken)
+    {
+        var listed = await TryAsync(
+            stop => _client.ListBucketIntelligentTieringConfigurationsAsync(
+                new() { BucketName = _options.Bucket }, stop),
+            cancellationToken).ConfigureAwait(false);
+        var configurations = listed?.IntelligentTieringConfigurationList ?? [];
+        return configurations.Exists(static one => one.Status == IntelligentTieringStatus.Enabled);
     }
 
     /// <summary>Returns null if the request fails.</summary>

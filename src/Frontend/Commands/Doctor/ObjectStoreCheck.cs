@@ -32,7 +32,7 @@ internal sealed class ObjectStoreCheck(DoctorContext context)
             [
                 await CheckFileAsync(options.CredentialsFile, "Store.Objects.CredentialsFile"),
                 await CheckFileAsync(options.CaFile, "Store.Objects.CaFile"),
-                await CheckBucketAsync(options, store, cancellationToken),
+                .. await CheckBucketAsync(options, store, cancellationToken),
                 store is null ? null : await CheckUnmovedAsync(store, cancellationToken),
                 await CheckAgeAsync(options, store, cancellationToken),
             ];
@@ -65,7 +65,7 @@ internal sealed class ObjectStoreCheck(DoctorContext context)
         ? await context.CheckReadableAsync(file, setting)
         : null;
 
-    private async Task<Finding> CheckBucketAsync(
+    private async Task<List<Finding>> CheckBucketAsync(
         ObjectStoreOptions options, StoreInspection? store, CancellationToken cancellationToken)
     {
         var location = options.Location;
@@ -77,25 +77,37 @@ internal sealed class ObjectStoreCheck(DoctorContext context)
                 ? BodyStorage.DirectoryOf(context.DataDirectory) : null;
             var problem = store is null ? null : await BucketOwnership.InspectAsync(
                 objects, read => store.ReadAsync(read, cancellationToken), sqliteDirectory, cancellationToken);
-            return options.ReadOnly || context.Options.Restore.IsTrial
-                ? Finding.Warning(
+            List<Finding> findings = [];
+            if (options.ReadOnly || context.Options.Restore.IsTrial)
+            {
+                findings.Add(Finding.Warning(
                     location, $"The node only reads objects, and keeps new bodies in the database. {problem}".TrimEnd(),
-                    "Turn off Store.Objects.ReadOnly, unless this is a trial restore.")
-                : problem is not null
-                    ? Finding.Error(
-                        location, problem, "Until this is corrected, new bodies are kept in the database.")
-                : await objects.AdviseAsync(cancellationToken) is { } advice
-                    ? Finding.Warning(location, advice, "Change the bucket's lifecycle rules at its provider.")
-                : Finding.Ok(location, store is null
-                    ? "The object store answers."
-                    : "The object store answers, and no other database owns it.");
+                    "Turn off Store.Objects.ReadOnly, unless this is a trial restore."));
+            }
+            else if (problem is not null)
+            {
+                findings.Add(
+                    Finding.Error(location, problem, "Until this is corrected, new bodies are kept in the database."));
+            }
+
+            // The rules also act on a bucket that the node only reads.
+            if (await objects.AdviseAsync(cancellationToken) is { } advice)
+            {
+                findings.Add(Finding.Warning(location, advice, "Change the bucket's lifecycle rules at its provider."));
+            }
+
+            var good = store is null
+                ? "The object store answers."
+                : "The object store answers, and no other database owns it.";
+            return findings.Count > 0 ? findings : [Finding.Ok(location, good)];
         }
         catch (ObjectStoreException e)
         {
-            return Finding.Error(location, e.Message, options.Kind == ObjectStoreKind.S3
+            var remedy = options.Kind == ObjectStoreKind.S3
                 ? "Check the server, and Endpoint, Bucket and Region under Store.Objects. If the node gets its "
                     + "credentials from the environment, doctor needs the same variables."
-                : "Create or mount the directory, or correct Store.Objects.Directory.");
+                : "Create or mount the directory, or correct Store.Objects.Directory.";
+            return [Finding.Error(location, e.Message, remedy)];
         }
     }
 

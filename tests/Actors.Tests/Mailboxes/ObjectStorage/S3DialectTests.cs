@@ -17,6 +17,12 @@ public sealed class S3DialectTests : IDisposable
     private const string Noncurrent =
         "<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>";
 
+    private const string Store = "0123456789abcdef0123456789abcdef";
+    private const string Expire = "<Expiration><Days>90</Days></Expiration>";
+    private const string Archive = "<Transition><Days>0</Days><StorageClass>GLACIER</StorageClass></Transition>";
+    private const string Tag = "<Tag><Key>deleted</Key><Value>true</Value></Tag>";
+    private const string Larger = "<ObjectSizeGreaterThan>131072</ObjectSizeGreaterThan>";
+
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly string _credentials = Path.GetTempFileName();
 
@@ -77,7 +83,121 @@ public sealed class S3DialectTests : IDisposable
         Assert.Contains(expected ?? "nothing", await objects.AdviseAsync(Token) ?? "nothing", StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("<Filter/>", true)]
+    [InlineData("<Prefix>0123</Prefix>", true)]
+    [InlineData("<Prefix>logs/</Prefix>", false)]
+    [InlineData($"<Filter><Prefix>{Store}/</Prefix></Filter>", true)]
+    [InlineData($"<Filter><Prefix>{Store}/bodies/a</Prefix></Filter>", true)]
+    [InlineData($"<Filter><Prefix>{Store}/logs/</Prefix></Filter>", false)]
+    [InlineData("<Filter><Prefix>bodies/</Prefix></Filter>", false)]
+    [InlineData("<Filter><Prefix>abc</Prefix></Filter>", false)]
+    [InlineData("<Filter><Prefix>mailcluster-</Prefix></Filter>", true)]
+    [InlineData($"<Filter>{Larger}</Filter>", true)]
+    [InlineData("<Filter><ObjectSizeLessThan>131072</ObjectSizeLessThan></Filter>", true)]
+    [InlineData($"<Filter><And><Prefix>{Store}</Prefix>{Larger}</And></Filter>", true)]
+    [InlineData($"<Filter><And><Prefix>logs/</Prefix>{Larger}</And></Filter>", false)]
+    [InlineData($"<Filter><And>{Larger}<Prefix>logs/</Prefix></And></Filter>", false)]
+    [InlineData($"<Filter>{Tag}</Filter>", false)]
+    [InlineData($"<Filter><And><Prefix></Prefix>{Tag}{Larger}</And></Filter>", false)]
+    [InlineData("<Filter><Prefix></Prefix><And></And><Tag><Key></Key><Value></Value></Tag></Filter>", true)]
+    [InlineData($"<Filter><Prefix></Prefix>{Larger}</Filter>", true)]
+    [InlineData($"<Filter><Prefix>logs/</Prefix>{Larger}</Filter>", false)]
+    [InlineData($"<Filter><Prefix/><And>{Tag}{Larger}</And></Filter>", false)]
+    [InlineData("<s:Filter xmlns:s='urn:s3'><s:Prefix>logs/</s:Prefix></s:Filter>", false)]
+    public async Task A_rule_that_expires_or_archives_is_reported_if_it_selects_our_objects(string filter, bool selects)
+    {
+        var advice = await AdviseAsync(Rule("old", filter + Expire) + Rule("cold", filter + Archive)) ?? "";
+
+        Assert.Equal(selects, advice.Contains("\"old\" expires current objects", StringComparison.Ordinal));
+        Assert.Equal(selects, advice.Contains("\"cold\" moves objects", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("STANDARD_IA", null)]
+    [InlineData("ONEZONE_IA", null)]
+    [InlineData("GLACIER_IR", null)]
+    [InlineData("INTELLIGENT_TIERING", null)]
+    [InlineData("COLDLINE", null)]
+    [InlineData("GLACIER", "until it is restored")]
+    [InlineData("DEEP_ARCHIVE", "until it is restored")]
+    [InlineData("ARCHIVE", "does not know")]
+    [InlineData("CLOUDTIER", "does not know")]
+    public async Task A_transition_is_reported_unless_its_class_is_read_at_once(string name, string? expected)
+    {
+        var advice = await AdviseAsync(Rule(
+            "cold",
+            "<Transition><Days>30</Days><StorageClass>STANDARD_IA</StorageClass></Transition>"
+            + $"<Transition><Date>2030-01-01T00:00:00Z</Date><StorageClass>{name}</StorageClass></Transition>"));
+
+        Assert.Contains(expected ?? "nothing", advice ?? "nothing", StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData($"<Status>Disabled</Status>{Expire}{Archive}", null)]
+    [InlineData("<Status>Enabled</Status><Expiration><Date>2030-01-01T00:00:00.000Z</Date></Expiration>", "destroys")]
+    [InlineData(
+        "<Status>Enabled</Status><Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>"
+        + "<NoncurrentVersionTransition><NoncurrentDays>1</NoncurrentDays><StorageClass>GLACIER</StorageClass>"
+        + "</NoncurrentVersionTransition>",
+        null)]
+    [InlineData("<Action><Delete/></Action><Condition><Age>30</Age></Condition>", "no action of S3")]
+    public async Task Only_enabled_rules_for_current_objects_are_reported(string rule, string? expected) =>
+        Assert.Contains(
+            expected ?? "nothing", await AdviseAsync($"<Rule>{rule}</Rule>") ?? "nothing", StringComparison.Ordinal);
+
+    [Fact]
+    public async Task Intelligent_tiering_is_reported_if_an_archive_tier_is_on()
+    {
+        const string Tiers =
+            "<ListBucketIntelligentTieringConfigurationsOutput><IntelligentTieringConfiguration><Id>deep</Id>"
+            + "<Status>Enabled</Status><Tiering><AccessTier>ARCHIVE_ACCESS</AccessTier><Days>90</Days></Tiering>"
+            + "</IntelligentTieringConfiguration></ListBucketIntelligentTieringConfigurationsOutput>";
+        var rule = Rule("cold", Archive.Replace("GLACIER", "INTELLIGENT_TIERING", StringComparison.Ordinal));
+
+        Assert.Contains("archive tiers are on", await AdviseAsync(rule, tiers: Tiers), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("abc", true)]
+    [InlineData("logs/", false)]
+    public async Task Without_a_marker_a_prefix_counts_if_any_store_could_have_it(string prefix, bool selects) =>
+        Assert.Equal(
+            selects, await AdviseAsync(Rule("old", $"<Prefix>{prefix}</Prefix>{Expire}"), marker: null) is not null);
+
+    [Fact]
+    public async Task Many_harmful_rules_are_counted_and_do_not_hide_the_versioning()
+    {
+        var rules = string.Concat(Enumerable.Range(0, 12).Select(static number => Rule($"r{number}", Expire)));
+
+        var advice = await AdviseAsync(rules, versioning: Versioned);
+
+        Assert.Matches("\"r9\" expires .* 2 more such warnings.* has versioning", advice);
+    }
+
+    private static string Rule(string id, string content) =>
+        $"<Rule><ID>{id}</ID><Status>Enabled</Status>{content}</Rule>";
+
     private static string Error(string code) => $"<Error><Code>{code}</Code><Message>Refused</Message></Error>";
+
+    private async Task<string?> AdviseAsync(
+        string rules, string versioning = "<VersioningConfiguration/>", string? tiers = null,
+        string? marker = $$"""{"store":"{{Store}}"}""")
+    {
+        var lifecycle = "<?xml version=\"1.0\"?><LifecycleConfiguration "
+            + $"xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">{rules}</LifecycleConfiguration>";
+        (string Query, string? Body)[] answers =
+        [
+            ("?versioning", versioning), ("?lifecycle", lifecycle), ("?intelligent-tiering", tiers),
+            (ObjectStores.MarkerName, marker),
+        ];
+        using var objects = Open(request =>
+            Array.Find(answers, answer => request.Contains(answer.Query, StringComparison.Ordinal)).Body is { } body
+                ? (200, body)
+                : (403, Error("AccessDenied")));
+        return await objects.AdviseAsync(Token);
+    }
 
     /// <param name="answer">Maps the request line to the status and the body.</param>
     private IObjectStore Open(Func<string, (int Status, string Body)> answer)
