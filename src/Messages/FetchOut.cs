@@ -54,6 +54,9 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
     /// <summary>Messages before this position have already been looked up in the store's cache.</summary>
     private int _lookedUp;
 
+    /// <summary>The mailbox that has the folder.</summary>
+    public MailboxId Owner { get; init; }
+
     /// <summary>The number of whole messages that were sent, and their total bytes.</summary>
     public (int Messages, long Octets) Sent { get; private set; }
 
@@ -433,7 +436,15 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         catch (StoreUnavailableException failure) when (failure.IsBodyLost())
         {
             var index = fetch.Places[_next - 1];
-            _text = await MessageText.OfLostAsync(bodies, fetch.View[index]).ConfigureAwait(false);
+            var message = fetch.View[index];
+            var isPresent = await bodies.RecordNoticeAsync(Owner, message.Body, [message.Number]).ConfigureAwait(false);
+            if (!isPresent && !isInResponse)
+            {
+                NoteGone(message);
+                return;
+            }
+
+            _text = await MessageText.OfLostAsync(bodies, message).ConfigureAwait(false);
             _structure = await MessageStructure.ReadAsync(_text).ConfigureAwait(false);
             var header = await _text.ReadHeaderAsync().ConfigureAwait(false);
             var head = MessageHead.Of(header ?? default);

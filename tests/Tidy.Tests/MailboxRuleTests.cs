@@ -14,6 +14,7 @@ public sealed partial class MailboxRuleTests
         ("expired-records", "StoreSweeper", "StoreSweeper", "Expire"),
         ("quarantine-digest", "QuarantineDigest", "QuarantineDigest", "SendDigest"),
         ("tenant-storage", "StorageWarnings", "StorageWarnings", "WarnOfQuota"),
+        ("repaired-messages", "MessageRenewal", "ServedNoticeSearch", "Renew"),
     ];
 
     /// <summary>The other jobs of the cluster and its shards, which may run in every state.</summary>

@@ -16,6 +16,10 @@ internal interface ISealedBodies
 
     /// <inheritdoc cref="SealedBodies.FindPackedAsync"/>
     ValueTask<HashSet<BodyId>> FindPackedAsync(IEnumerable<BodyId> bodies, CancellationToken stop) => new([]);
+
+    /// <inheritdoc cref="SealedBodies.RecordNoticeAsync"/>
+    ValueTask<bool> RecordNoticeAsync(MailboxId mailbox, BodyId body, IReadOnlyList<MessageNumber> numbers) =>
+        new(true);
 }
 
 /// <summary>Stages the chunks of arriving bodies in local files instead of the database.</summary>
@@ -69,6 +73,16 @@ internal static class SealedBodies
     public static ValueTask<HashSet<BodyId>> FindPackedAsync(
         this IBodyStore store, IEnumerable<BodyId> bodies, CancellationToken cancellationToken) =>
         store is ISealedBodies { IsInUse: true } inUse ? inUse.FindPackedAsync(bodies, cancellationToken) : new([]);
+
+    /// <summary>
+    /// Records durably that a client is about to get the <see cref="LostMessage"/> notice in place of these messages.
+    /// They then get new ids when their body is repaired.
+    /// </summary>
+    /// <returns>False if one of the messages is no longer in the mailbox.</returns>
+    /// <exception cref="StoreUnavailableException">The notice must not be sent.</exception>
+    public static ValueTask<bool> RecordNoticeAsync(
+        this IBodyStore store, MailboxId mailbox, BodyId body, IReadOnlyList<MessageNumber> numbers) =>
+        store is ISealedBodies recorder ? recorder.RecordNoticeAsync(mailbox, body, numbers) : new(true);
 
     /// <summary>Reads the byte before an offset, so that a response is not begun if it cannot be completed.</summary>
     /// <exception cref="StoreUnavailableException">The body's object is out of reach.</exception>

@@ -6,7 +6,8 @@ namespace MailCluster.Actors.Storage;
 
 /// <summary>
 /// Writes the notice that readers get instead of a message whose body is lost. Many clients give up on a whole folder
-/// at the first error. The notice is never stored or cached, so the message returns if its object is put back.
+/// at the first error. The notice is never stored or cached. Clients keep it, so call
+/// <see cref="SealedBodies.RecordNoticeAsync"/> before you send it under a message's id.
 /// </summary>
 internal static class LostMessage
 {
@@ -28,7 +29,8 @@ internal static class LostMessage
             "",
             "The content of this message is lost: the mail server can no longer read it.",
             "Ask your administrator whether a backup has it.",
-            "If not, you can delete this notice.",
+            "If the message is repaired, it appears again by itself.",
+            "You can delete this notice.",
             "",
             .. await QuoteHeaderAsync(bodies, body),
         ];

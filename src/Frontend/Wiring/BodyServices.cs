@@ -1,8 +1,10 @@
 using System.Diagnostics.Metrics;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Mailboxes.Repair;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage.ColdMail;
 using MailCluster.Storage.ObjectStorage;
+using MailCluster.Storage.Repair;
 using MailCluster.Storage.Spares;
 
 namespace MailCluster.Frontend.Wiring;
@@ -18,6 +20,7 @@ internal static class BodyServices
     {
         var objects = options is { Restore.IsTrial: true, Store.Objects: { } configured }
             ? configured with { ReadOnly = true } : options.Store.Objects;
+        services.AddRenewal(objects ?? new(ObjectStoreKind.None));
         var settings = new BodySettings(options.Node.DataDirectory, objects, options.Store.SealBodies);
         if (settings is { Objects: null, SealsAll: false })
         {
@@ -50,5 +53,12 @@ internal static class BodyServices
                 Storage.History.HistoryLog.Trial(loggers.CreateLogger("MailCluster.Store"), warning);
             }
         }
+    }
+
+    /// <summary>A body in the database can be lost too, so this does not depend on an object store.</summary>
+    private static void AddRenewal(this IServiceCollection services, ObjectStoreOptions objects)
+    {
+        services.AddSingleton<ServedNoticeSearch>().AddSingleton<RenewalStore>().AddSingleton<MessageRenewal>();
+        services.AddJobs<MessageRenewal>(renewal => [renewal.CreateJob(objects.BackupRetention)]);
     }
 }

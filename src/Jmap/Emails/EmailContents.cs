@@ -2,6 +2,7 @@ using System.Buffers;
 using MailCluster.Actors.Storage;
 using MailCluster.Messages;
 using MailCluster.Messages.Stored;
+using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes.Emails;
 using MailCluster.Shared.Mailboxes.Folders;
 
@@ -58,6 +59,17 @@ internal sealed class EmailContents(IMailStore store, MessageCache cache)
         {
             found[index] = content.HasAttachment(emails[index].AttachesPhotos);
             return new(true);
+        }
+    }
+
+    /// <summary>Records that the client is about to get the notice of a lost message under this Email's id.</summary>
+    /// <exception cref="StoreUnavailableException">The notice must not be sent.</exception>
+    public async ValueTask RecordNoticeAsync(MailboxId owner, StoredEmail email)
+    {
+        MessageNumber[] numbers = [.. email.Rows.Select(static row => row.Message.Number)];
+        if (!await store.Bodies.RecordNoticeAsync(owner, email.Id, numbers))
+        {
+            throw new StoreUnavailableException("A lost message was moved or removed while it was read.");
         }
     }
 

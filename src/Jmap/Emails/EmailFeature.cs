@@ -70,6 +70,11 @@ internal sealed class EmailFeature(EmailContents contents, BlobFinder blobs, Fol
                 async (index, content) =>
                 {
                     var email = emails[index];
+                    if (content.Text.IsLost)
+                    {
+                        await contents.RecordNoticeAsync(account.Owner, email);
+                    }
+
                     list.Add(await projection.BuildAsync(
                         BlobIds.OfMessage(email.Id), content, email.AttachesPhotos, name => MetadataOf(email, name)));
                     return projection.Fits;

@@ -29,6 +29,9 @@ internal sealed class SurrogateBodies(IBodyStore bodies, HashSet<BodyId> surroga
     public ValueTask<bool> ExistsAsync(BodyId body, CancellationToken cancellationToken) =>
         bodies.ExistsAsync(body, cancellationToken);
 
+    public ValueTask<bool> RecordNoticeAsync(MailboxId mailbox, BodyId body, IReadOnlyList<MessageNumber> numbers) =>
+        bodies.RecordNoticeAsync(mailbox, body, numbers);
+
     public long RemovalStamp(MailboxId mailbox) => bodies.RemovalStamp(mailbox);
 
     public async ValueTask<int> ReadMessageAsync(

@@ -29,6 +29,9 @@ internal enum MailboxAction
     Overwrite,
 
     ExpireQuarantine,
+
+    /// <summary>A repaired message replaces its notice, which takes a UID without passing the queue.</summary>
+    Renew,
 }
 
 /// <summary>Says what may happen to a mailbox in its state. Logins, jobs, the queue and the archive ask here.</summary>
@@ -50,7 +53,7 @@ internal static class MailboxRules
                 worksHere && !isSuspended && !isLocked,
             MailboxAction.Expire => worksHere && !isLocked,
             MailboxAction.ExpireQuarantine => !isLocked,
-            MailboxAction.WarnOfQuota => worksHere,
+            MailboxAction.WarnOfQuota or MailboxAction.Renew => worksHere,
             MailboxAction.Deliver => !isBeingFilled,
             MailboxAction.Relay => move is MoveState.Moving or MoveState.Away,
             MailboxAction.Archive => move != MoveState.Away,

@@ -55,6 +55,8 @@ internal static class ContentFeatures
             Conversion = Conversions.Content,
         },
 
+        new("notices of lost messages", OfUser("served_notice", "number").Transient("it names this server's bodies")),
+
         // These rows are erased before the full-text index, so an erasure waits for a running expiry.
         new("cache expiry", OfUser("folder_use", "folder").Transient("it records the use of this server's caches")),
         TextIndex,

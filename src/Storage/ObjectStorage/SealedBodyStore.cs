@@ -59,6 +59,9 @@ internal sealed class SealedBodyStore(
     public ValueTask<HashSet<BodyId>> FindPackedAsync(IEnumerable<BodyId> bodies, CancellationToken stop) =>
         PackLookup.FindAsync(rows.Engine, bodies, stop);
 
+    public ValueTask<bool> RecordNoticeAsync(MailboxId mailbox, BodyId body, IReadOnlyList<MessageNumber> numbers) =>
+        ServedNoticeRows.RecordAsync(rows.Engine, mailbox, body, numbers);
+
     ValueTask<bool> IBodyStore.TryHoldAsync(BodyId body, CancellationToken cancellationToken) =>
         Downloads.TryHoldAsync(body.Value, cancellationToken);
 

@@ -20,6 +20,7 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
     internal const string WithoutReference =
         "SELECT b.id FROM body b WHERE b.id = ANY ($1) AND NOT EXISTS (SELECT 1 FROM message m WHERE m.body = b.id) "
         + "AND NOT EXISTS (SELECT 1 FROM spool s WHERE s.body = b.id) "
+        + "AND NOT EXISTS (SELECT 1 FROM served_notice n WHERE n.body = b.id) "
         + "AND NOT EXISTS (SELECT 1 FROM body_tail t WHERE t.source = b.id)";
 
     // It returns the id of a packed body, and NULL for any other. A host without packs thus needs no further statement.

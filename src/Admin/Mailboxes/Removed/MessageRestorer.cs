@@ -60,6 +60,16 @@ internal sealed class MessageRestorer(IRemovedStore removed, OpenFolders folders
         return restored;
     }
 
+    /// <summary>Returns the folder to which a message returns.</summary>
+    public async Task<FolderId> FindOrCreateAsync(
+        MailboxId mailbox, RemovedMessage message, CancellationToken stop) =>
+        await new FolderSetup(folders).ApplyAsync(mailbox, existing => Plan(existing, message), stop) switch
+        {
+            (ChangeOutcome.Done, { } existing) => Find(existing, message)!.Id,
+            (ChangeOutcome.LimitReached, _) => FolderId.Inbox,
+            _ => throw Incomplete("a folder could not be created"),
+        };
+
     /// <summary>Follows a renamed folder. A new folder of the same name replaces a deleted one.</summary>
     private static FolderRow? Find(MailboxFolders existing, RemovedMessage message) =>
         existing.Folders.FirstOrDefault(folder => folder.Id == message.FolderId)
@@ -95,15 +105,6 @@ internal sealed class MessageRestorer(IRemovedStore removed, OpenFolders folders
 
     private static StoreUnavailableException Incomplete(string reason) =>
         new($"Not all messages were restored: {reason}. Repeat the restore; no message will be restored twice.");
-
-    private async Task<FolderId> FindOrCreateAsync(
-        MailboxId mailbox, RemovedMessage message, CancellationToken stop) =>
-        await new FolderSetup(folders).ApplyAsync(mailbox, existing => Plan(existing, message), stop) switch
-        {
-            (ChangeOutcome.Done, { } existing) => Find(existing, message)!.Id,
-            (ChangeOutcome.LimitReached, _) => FolderId.Inbox,
-            _ => throw Incomplete("a folder could not be created"),
-        };
 
     /// <returns>False on a conflict. Nothing was changed then.</returns>
     private async Task<bool> TryPutAsync(MailboxId mailbox, FolderId folder, ImmutableArray<RemovedMessage> messages)

@@ -429,9 +429,9 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
 
     private void Send(ImapEffect.Fetch fetch)
     {
-        var responses = new FetchOut(fetch, services.Bodies, services.Imap.Messages, services.Log);
-        _fetch = responses;
         var owner = _access!.SelectedOwner;
+        var responses = new FetchOut(fetch, services.Bodies, services.Imap.Messages, services.Log) { Owner = owner };
+        _fetch = responses;
         services.Imap.Uses.Note(owner, fetch);
         turns.Send(responses, () =>
         {

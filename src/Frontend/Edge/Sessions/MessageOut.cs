@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using MailCluster.Actors.Storage;
 using MailCluster.Messages;
+using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Pop3;
 using MailCluster.Shared.Wire;
@@ -77,7 +78,7 @@ internal sealed class MessageOut(
         }
         catch (StoreUnavailableException e) when (e.IsBodyLost())
         {
-            return await OpenLostAsync().ConfigureAwait(false);
+            return await OpenLostAsync(snapshot.Mailbox).ConfigureAwait(false);
         }
         catch (StoreUnavailableException e)
         {
@@ -148,10 +149,15 @@ internal sealed class MessageOut(
     }
 
     /// <summary>Starts over with the notice that replaces a lost body.</summary>
-    private async ValueTask<SendVerdict> OpenLostAsync()
+    private async ValueTask<SendVerdict> OpenLostAsync(MailboxId mailbox)
     {
         try
         {
+            if (!await bodies.RecordNoticeAsync(mailbox, entry.Body, [entry.Number]).ConfigureAwait(false))
+            {
+                return SendVerdict.Gone;
+            }
+
             _isLost = true;
             _limiter = new TopLimiter(bodyLines);
             Octets = 0;

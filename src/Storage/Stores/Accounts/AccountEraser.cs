@@ -95,10 +95,7 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time, TimeSp
         var room = BatchRows;
         foreach (var table in OwnedTables.OfMailbox)
         {
-            room -= table == OwnedTables.Messages
-                ? await DeleteMessagesAsync(session, account, room).ConfigureAwait(false)
-                : table == OwnedTables.Uploads ? await DeleteUploadsAsync(session, account, room).ConfigureAwait(false)
-                : await session.RunAsync(table.DeleteBatch, account, room).ConfigureAwait(false);
+            room -= await DeleteRowsAsync(session, table, account, room).ConfigureAwait(false);
             if (room <= 0)
             {
                 return true;
@@ -108,6 +105,36 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time, TimeSp
         _ = await session.RunAsync(QuarantineStore.ExpireOfMailbox, account).ConfigureAwait(false);
         _ = await session.RunAsync("DELETE FROM account WHERE id = $1", account).ConfigureAwait(false);
         return false;
+    }
+
+    private ValueTask<int> DeleteRowsAsync(ISqlSession session, MailboxTable table, long mailbox, int limit)
+    {
+        if (table == OwnedTables.Messages)
+        {
+            return DeleteMessagesAsync(session, mailbox, limit);
+        }
+
+        if (table == OwnedTables.ServedNotices)
+        {
+            return DeleteNoticesAsync(session, mailbox, limit);
+        }
+
+        return table == OwnedTables.Uploads
+            ? DeleteUploadsAsync(session, mailbox, limit)
+            : session.RunAsync(table.DeleteBatch, mailbox, limit);
+    }
+
+    /// <summary>The record of a deleted notice may be the last reference to its body.</summary>
+    private async ValueTask<int> DeleteNoticesAsync(ISqlSession session, long mailbox, int limit)
+    {
+        var delete = OwnedTables.ServedNotices.DeleteBatch + " RETURNING body";
+        var bodies = await session.NumbersAsync(delete, mailbox, limit).ConfigureAwait(false);
+        if (!bodies.IsEmpty)
+        {
+            await ReleaseAsync(session, bodies).ConfigureAwait(false);
+        }
+
+        return bodies.Length;
     }
 
     private static async ValueTask<int> DeleteUploadsAsync(ISqlSession session, long mailbox, int limit)
@@ -129,8 +156,13 @@ internal sealed class AccountEraser(ISqlEngine engine, TimeProvider time, TimeSp
                 await session.NumbersAsync(s_deleteMessages, -mailbox, limit - bodies.Length).ConfigureAwait(false));
         }
 
-        var since = (time.GetUtcNow() - bodiesAge).ToUnixTimeMilliseconds();
-        await MarkUnreferencedAsync(session, bodies.Select(body => (body, since))).ConfigureAwait(false);
+        await ReleaseAsync(session, bodies).ConfigureAwait(false);
         return bodies.Length;
+    }
+
+    private ValueTask ReleaseAsync(ISqlSession session, ImmutableArray<long> bodies)
+    {
+        var since = (time.GetUtcNow() - bodiesAge).ToUnixTimeMilliseconds();
+        return MarkUnreferencedAsync(session, bodies.Select(body => (body, since)));
     }
 }

@@ -39,6 +39,9 @@ internal static class OwnedTables
 
     public static readonly MailboxTable Uploads = OfMailbox.Single(static table => table.Name == "upload");
 
+    public static readonly MailboxTable ServedNotices =
+        OfMailbox.Single(static table => table.Name == "served_notice");
+
     public static readonly IReadOnlyList<MailboxTable> TextIndex =
         [.. ContentFeatures.TextIndex.Tables.Select(ToMailboxTable)];
 
