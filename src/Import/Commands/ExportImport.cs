@@ -84,6 +84,11 @@ internal sealed class ExportImport(
             Save(await start.EndAsync(isTrusted, domains));
         }
 
+        if (summary.Lost + summary.Erased > 0)
+        {
+            Warn($"the export lacks the content of some messages. {ExportNames.Summary} has their number.");
+        }
+
         var skipped = await ImportMailAsync(StartsMove ? [] : users, summary.Format == ExportSummary.Mbox);
         if (isDryRun)
         {

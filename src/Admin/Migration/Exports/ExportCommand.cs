@@ -7,6 +7,8 @@ namespace MailCluster.Admin.Migration.Exports;
 
 internal static class ExportCommand
 {
+    private const int MissingShownMax = 20;
+
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
         "export", "Exports users, mail, calendars and contacts, in a form that 'import' reads back", Mailbox, Tenant);
 
@@ -40,11 +42,15 @@ internal static class ExportCommand
         };
         var json = new Option<bool>("--json") { Description = "Prints the result as JSON, without progress" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Shows what would be exported, and writes nothing" };
+        var complete = new Option<bool>("--require-complete")
+        {
+            Description = "Exits with 1 if the export lacks the content of a message. The rest is still written",
+        };
         var secrets = new PassphraseOptions();
         command.Add(name);
         command.Add(path);
         secrets.AddTo(command);
-        Array.ForEach<Option>([format, passwords, dryRun, json], command.Add);
+        Array.ForEach<Option>([format, passwords, complete, dryRun, json], command.Add);
         return target.Bind(command, async (client, arguments, cancellationToken) =>
         {
             var route = $"{collection}/{AdminClient.Escape(arguments.GetRequiredValue(name))}/export";
@@ -69,13 +75,18 @@ internal static class ExportCommand
             if (arguments.GetValue(json))
             {
                 terminal.Json(summary, ExportJson.Default.ExportSummary);
-                return;
+            }
+            else
+            {
+                Show(terminal, summary, root, hasPasswords);
             }
 
-            Show(terminal, summary, root);
-            if (!hasPasswords && summary.Salt is null)
+            var lacking = summary.Lost + summary.Erased;
+            if (lacking > 0 && arguments.GetValue(complete))
             {
-                terminal.Line($"{ExportNames.Users} has no passwords; --with-passwords includes their hashes.");
+                throw new CommandException(ExitCode.Refused, string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"The export in {root} lacks the content of {lacking:N0} of the messages."));
             }
         });
     }
@@ -98,7 +109,7 @@ internal static class ExportCommand
             hasSecrets ? preview.LeftOut : [.. preview.LeftOut, ExportContents.WithoutSecrets(preview.Secrets)]);
     }
 
-    private static void Show(Terminal terminal, ExportSummary summary, string root)
+    private static void Show(Terminal terminal, ExportSummary summary, string root, bool hasPasswords)
     {
         terminal.Line(string.Create(
             CultureInfo.InvariantCulture,
@@ -112,7 +123,34 @@ internal static class ExportCommand
                 + $"\"mailcluster store audit\" lists them."));
         }
 
+        if (summary.Erased > 0)
+        {
+            terminal.Line(string.Create(
+                CultureInfo.InvariantCulture,
+                $"Warning: {summary.Erased:N0} further messages were erased while the export ran, and are missing."));
+        }
+
+        ShowMissing(terminal, summary.Missing ?? []);
         ShowLeftOut(terminal, summary.LeftOut ?? ["settings: the node has an older version"]);
+        if (!hasPasswords && summary.Salt is null)
+        {
+            terminal.Line($"{ExportNames.Users} has no passwords; --with-passwords includes their hashes.");
+        }
+    }
+
+    private static void ShowMissing(Terminal terminal, IReadOnlyList<MissingMessage> messages)
+    {
+        foreach (var message in messages.Take(MissingShownMax))
+        {
+            terminal.Line(string.Create(
+                CultureInfo.InvariantCulture,
+                $"  {message.Reason}: {message.Mailbox}, {message.Folder}, UID {message.Uid}, id {message.Id}"));
+        }
+
+        if (messages.Count > MissingShownMax)
+        {
+            terminal.Line($"  {ExportNames.Summary} names more of them.");
+        }
     }
 
     private static void ShowLeftOut(Terminal terminal, IReadOnlyList<string> lines)

@@ -10,7 +10,8 @@ internal static class ExportEndpoints
     private const string Contents =
         "The response is a tar archive with users.csv, aliases.csv and a directory mail/DOMAIN/NAME for each mailbox. "
         + "Calendars and address books are in collections/DOMAIN/NAME, filters in sieve, and settings in settings. "
-        + "The last file is export.json. If the export fails, the connection is broken off before that file.";
+        + "The last file is export.json, which names the messages whose content the export lacks. If the export "
+        + "fails, the connection is broken off before that file.";
 
     public static void Map(RouteGroupBuilder admin)
     {
@@ -19,25 +20,26 @@ internal static class ExportEndpoints
                 (string address, [AsParameters] ExportRequest request, Caller caller, ExportOperations exports,
                     CancellationToken cancel) =>
                     SendAsync(exports.OfMailboxAsync(caller, address, request, null, cancel)))
-            .Describe("exportMailbox", "Exports a mailbox as Maildir or mbox", 404, 429)
+            .Describe("exportMailbox", "Exports a mailbox as Maildir or mbox", 404, 409, 429)
             .WithDescription(Contents).Produces<Stream>(contentType: MailExport.MediaType);
         api.MapGet("/tenants/{name}/export",
                 (string name, [AsParameters] ExportRequest request, Caller caller, ExportOperations exports,
                     CancellationToken cancel) =>
                     SendAsync(exports.OfTenantAsync(caller, name, request, null, cancel)))
-            .Describe("exportTenant", "Exports the users, aliases and mail of a tenant", 404, 429)
+            .Describe("exportTenant", "Exports the users, aliases and mail of a tenant", 404, 409, 429)
             .WithDescription(Contents).Produces<Stream>(contentType: MailExport.MediaType);
         api.MapPost("/mailboxes/{address}/export",
                 (string address, SecretExportRequest request, Caller caller, ExportOperations exports,
                     CancellationToken cancel) =>
                     SendAsync(exports.OfMailboxAsync(caller, address, request.Options, request.Passphrase, cancel)))
-            .Describe("exportMailboxWithSecrets", "Exports a mailbox with its secrets under a passphrase", 404, 429)
+            .Describe(
+                "exportMailboxWithSecrets", "Exports a mailbox with its secrets under a passphrase", 404, 409, 429)
             .WithDescription(Contents).Produces<Stream>(contentType: MailExport.MediaType);
         api.MapPost("/tenants/{name}/export",
                 (string name, SecretExportRequest request, Caller caller, ExportOperations exports,
                     CancellationToken cancel) =>
                     SendAsync(exports.OfTenantAsync(caller, name, request.Options, request.Passphrase, cancel)))
-            .Describe("exportTenantWithSecrets", "Exports a tenant with its secrets under a passphrase", 404, 429)
+            .Describe("exportTenantWithSecrets", "Exports a tenant with its secrets under a passphrase", 404, 409, 429)
             .WithDescription(Contents).Produces<Stream>(contentType: MailExport.MediaType);
         api.MapGet("/mailboxes/{address}/export/preview",
                 (string address, Caller caller, ExportOperations exports, CancellationToken cancel) =>

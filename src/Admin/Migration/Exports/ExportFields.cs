@@ -16,4 +16,7 @@ internal static class ExportFields
 
     public static Refusal? Check(string? export) => export is { Length: 0 or > IdLengthMax }
         ? Refusal.Invalid("The export", $"Identify it with 1 to {IdLengthMax} characters.") : null;
+
+    public const string RequireComplete =
+        "Fails if the content of a message is lost, instead of exporting a notice in its place";
 }

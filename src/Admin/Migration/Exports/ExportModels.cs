@@ -10,14 +10,16 @@ internal readonly record struct ExportRequest(
     [property: Description("Includes the password hashes in users.csv. Only for administrators of the host")]
     bool? Passwords,
     [property: Description("Leaves the Maildir files empty whose number, after \".M\" in the name, is at most this")]
-    long? KnownUpTo = null);
+    long? KnownUpTo = null,
+    [property: Description(ExportFields.RequireComplete)] bool? RequireComplete = null);
 
 internal sealed record SecretExportRequest(
     [property: Description("Encrypts the secrets. At least 12 characters")] string Passphrase,
     [property: Description("maildir or mbox. Default: maildir")] string? Format = null,
-    [property: Description("Also writes the password hashes into users.csv, unencrypted")] bool Passwords = false)
+    [property: Description("Also writes the password hashes into users.csv, unencrypted")] bool Passwords = false,
+    [property: Description(ExportFields.RequireComplete)] bool RequireComplete = false)
 {
-    internal ExportRequest Options => new(Format, Passwords);
+    internal ExportRequest Options => new(Format, Passwords, RequireComplete: RequireComplete);
 }
 
 internal sealed record ExportPreview(
@@ -47,6 +49,16 @@ internal sealed record SettingsImportView(
     [property: Description("The settings that were added, and those with the problem that kept them out")]
     IReadOnlyList<SettingNote> Notes);
 
+/// <summary>A message whose content an export lacks.</summary>
+/// <param name="Id">The id by which the audit and the message trace name it.</param>
+/// <param name="Reason"><see cref="Lost"/> or <see cref="Erased"/>.</param>
+internal sealed record MissingMessage(
+    string Mailbox, string Folder, uint Uid, string Id, DateTimeOffset Received, string Reason)
+{
+    public const string Lost = "lost";
+    public const string Erased = "erased";
+}
+
 /// <summary>The content of export.json. It is the last file of an export, and shows that the export is whole.</summary>
 /// <param name="Octets">The stored size of the messages.</param>
 internal sealed record ExportSummary(string Format, DateTimeOffset Started, long Mailboxes, long Messages, long Octets)
@@ -56,6 +68,12 @@ internal sealed record ExportSummary(string Format, DateTimeOffset Started, long
 
     /// <summary>How many of the messages are only a notice, because their content is lost.</summary>
     public long Lost { get; init; }
+
+    /// <summary>How many further messages are missing, because they were erased while the export ran.</summary>
+    public long Erased { get; init; }
+
+    /// <summary>The first of the lost and erased messages. Null in an export of a version before 0.10.0.</summary>
+    public IReadOnlyList<MissingMessage>? Missing { get; init; }
 
     /// <summary>Null in an export of version 0.6.0, which has no settings.</summary>
     public string? Tenant { get; init; }

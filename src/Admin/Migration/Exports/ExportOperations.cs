@@ -54,6 +54,7 @@ internal sealed class ExportOperations(
             request.Passwords == true, octets, passphrase)
         {
             KnownUpTo = request.KnownUpTo ?? 0,
+            RequiresComplete = request.RequireComplete == true,
         };
         using var audit = caller.Audit("mailbox.export", user);
         return await StartAsync(caller, plan, audit, cancellationToken);
@@ -69,7 +70,10 @@ internal sealed class ExportOperations(
             var octets = await store.Quotas.UsedByTenantAsync(tenant.Id, cancellationToken);
             var plan = new ExportPlan(
                 new(tenant.Id, tenant.Name), domains, null, FormatOf(request), request.Passwords == true, octets,
-                passphrase);
+                passphrase)
+            {
+                RequiresComplete = request.RequireComplete == true,
+            };
             using var audit = caller.Audit("tenant.export", tenant.Id, tenant.Name);
             return await StartAsync(caller, plan, audit, cancellationToken);
         });
@@ -128,12 +132,26 @@ internal sealed class ExportOperations(
         return caller.RequireUnlocked(locked);
     }
 
+    /// <summary>Once the download has begun, a loss can only break it off. A known loss gets a proper answer.</summary>
+    private async Task<Refusal?> RefuseLossesAsync(ExportPlan plan, CancellationToken cancellationToken)
+    {
+        var lost = await exports.CountLostAsync(plan.Tenant.Id, plan.User?.Id, cancellationToken);
+        return lost == 0 ? null : Refusal.Conflict(
+            "The export would be incomplete",
+            "Some messages are lost. Ask the host to repair them, or export them as notices.");
+    }
+
     private async Task<Outcome<MailExport>> StartAsync(
         Caller caller, ExportPlan plan, AuditScope audit, CancellationToken cancellationToken)
     {
         if (await RequireUnlockedAsync(caller, plan, cancellationToken) is { } refusal)
         {
             return refusal;
+        }
+
+        if (plan.RequiresComplete && await RefuseLossesAsync(plan, cancellationToken) is { } incomplete)
+        {
+            return incomplete;
         }
 
         if (!_slots.TryTake(caller.Tenant))

@@ -29,7 +29,7 @@ internal sealed partial class ExportResult(MailExport export) : IResult
             await Task.Run(() => export.WriteAsync(output, httpContext.RequestAborted), httpContext.RequestAborted);
             await output.FlushAsync(httpContext.RequestAborted);
         }
-        catch (StoreUnavailableException failure)
+        catch (Exception failure) when (failure is StoreUnavailableException or ExportGapException)
         {
             // Only a broken connection tells the client that the download is incomplete.
             Failed(

@@ -8,11 +8,12 @@ internal sealed class ExportedBodies(IBodyStore bodies, CancellationToken cancel
 {
     private readonly byte[] _buffer = new byte[BodyLayout.ChunkOctets];
 
+    /// <summary>Receives the counted messages whose content is missing.</summary>
+    public ExportGaps Gaps { get; init; } = new(areErrors: false);
+
     public long Messages { get; private set; }
 
     public long Octets { get; private set; }
-
-    public long Lost { get; private set; }
 
     /// <summary>The size of the notice that replaces the message opened last, or null if that is not lost.</summary>
     public uint? NoticeOctets { get; private set; }
@@ -50,8 +51,19 @@ internal sealed class ExportedBodies(IBodyStore bodies, CancellationToken cancel
     }
 
     /// <summary>Counts the message that was opened last.</summary>
-    public void Count(in FolderMessage message) => (Messages, Octets, Lost) =
-        (Messages + 1, Octets + (NoticeOctets ?? message.Octets), Lost + (NoticeOctets is null ? 0 : 1));
+    public void Count(ExportedFolder folder, in FolderMessage message)
+    {
+        Messages++;
+        Octets += NoticeOctets ?? message.Octets;
+        if (NoticeOctets is not null)
+        {
+            Gaps.Add(folder, message, isLost: true);
+        }
+    }
+
+    /// <summary>Counts a message that could not be opened.</summary>
+    public void CountErased(ExportedFolder folder, in FolderMessage message) =>
+        Gaps.Add(folder, message, isLost: false);
 
     private async IAsyncEnumerable<ReadOnlyMemory<byte>> Pieces(FolderMessage message, int count)
     {

@@ -7,7 +7,8 @@ namespace MailCluster.Admin.Migration.Exports;
 /// <summary>A folder as it was when its export began.</summary>
 /// <param name="ForeignUniqueIds">The POP3 unique-ids that came from another server, by message number.</param>
 internal sealed record ExportedFolder(
-    FolderRow Row, bool IsSubscribed, FolderView View, IReadOnlyDictionary<long, string> ForeignUniqueIds)
+    string Address, FolderRow Row, bool IsSubscribed, FolderView View,
+    IReadOnlyDictionary<long, string> ForeignUniqueIds)
 {
     public bool IsInbox => Row.Id == FolderId.Inbox;
 

@@ -26,6 +26,9 @@ internal sealed record ExportPlan(
 {
     /// <summary>The client has the messages up to this number, so their Maildir files are left empty.</summary>
     public long KnownUpTo { get; init; }
+
+    /// <summary>A lost or erased message ends the export.</summary>
+    public bool RequiresComplete { get; init; }
 }
 
 /// <summary>
@@ -53,6 +56,7 @@ internal sealed class MailExport(
         + string.Create(CultureInfo.InvariantCulture, $"-{started:yyyy-MM-dd}-{plan.Format}.tar");
 
     /// <exception cref="StoreUnavailableException">The archive is incomplete.</exception>
+    /// <exception cref="ExportGapException">The archive is incomplete.</exception>
     public async Task WriteAsync(Stream output, CancellationToken cancellationToken)
     {
         using var share = new BulkReads(plan.Tenant.Id);
@@ -60,7 +64,8 @@ internal sealed class MailExport(
         // The writer is not disposed of after a failure, because that would end the archive as if it were whole.
         var tar = new TarWriter(output, TarEntryFormat.Gnu, leaveOpen: true);
         var archive = new ExportArchive(tar, started, cancellationToken);
-        var bodies = new ExportedBodies(store.Bodies, cancellationToken);
+        var gaps = new ExportGaps(plan.RequiresComplete);
+        var bodies = new ExportedBodies(store.Bodies, cancellationToken) { Gaps = gaps };
         if (IsTenant)
         {
             var roster = await settingsStore.ReadRosterAsync(plan.Tenant, cancellationToken);
@@ -81,7 +86,8 @@ internal sealed class MailExport(
             await foreach (var user in exports.ListUsersAsync(domain, plan.User?.Id, cancellationToken))
             {
                 var root = ExportNames.OfMailbox(user.LocalPart, domain.Name);
-                await WriteMailboxAsync(root, user.Mailbox, maildir, mbox, cancellationToken);
+                var address = $"{user.LocalPart}@{domain.Name}";
+                await WriteMailboxAsync(root, address, user.Mailbox, maildir, mbox, cancellationToken);
                 await new CollectionExport(collections, archive).WriteAsync(
                     ExportNames.OfCollections(user.LocalPart, domain.Name), user.Mailbox, cancellationToken);
                 await archive.AddScriptsAsync(
@@ -98,7 +104,9 @@ internal sealed class MailExport(
 
         var summary = new ExportSummary(plan.Format, started, mailboxes, bodies.Messages, bodies.Octets)
         {
-            Lost = bodies.Lost,
+            Lost = gaps.Lost,
+            Erased = gaps.Erased,
+            Missing = gaps.Named,
             Tenant = plan.Tenant.Name,
             SettingsParts = settings.Parts,
             Salt = key?.Salt,
@@ -168,7 +176,8 @@ internal sealed class MailExport(
     }
 
     private async Task WriteMailboxAsync(
-        string root, MailboxId mailbox, MaildirExport maildir, MboxExport mbox, CancellationToken cancellationToken)
+        string root, string address, MailboxId mailbox, MaildirExport maildir, MboxExport mbox,
+        CancellationToken cancellationToken)
     {
         if (await store.Folders.ListAsync(mailbox, withCounts: false, cancellationToken) is not { } folders)
         {
@@ -181,7 +190,7 @@ internal sealed class MailExport(
         {
             if (await store.Folders.LoadAsync(mailbox, row.Id, cancellationToken) is { } view)
             {
-                var folder = new ExportedFolder(row, subscribed.Contains(row.Name), view, uniqueIds);
+                var folder = new ExportedFolder(address, row, subscribed.Contains(row.Name), view, uniqueIds);
                 await (isMaildir ? maildir.WriteAsync(root, folder) : mbox.WriteAsync(root, folder));
             }
         }

@@ -49,6 +49,7 @@ internal sealed class MaildirExport(ExportArchive archive, ExportedBodies bodies
             }
             else if (await bodies.OpenAsync(message) is { } pieces)
             {
+                bodies.Count(folder, message);
                 if (bodies.NoticeOctets is { } octets)
                 {
                     _noticeOctets[message.Number.Value] = octets;
@@ -58,7 +59,10 @@ internal sealed class MaildirExport(ExportArchive archive, ExportedBodies bodies
                     $"{path}/cur/{NameOf(message)}:2,{LettersOf(message, lettered)}",
                     new PieceStream(SizeOf(message), pieces),
                     DateTimeOffset.FromUnixTimeMilliseconds(message.InternalDate));
-                bodies.Count(message);
+            }
+            else
+            {
+                bodies.CountErased(folder, message);
             }
         }
 

@@ -25,18 +25,23 @@ internal sealed class MboxExport(ExportArchive archive, ExportedBodies bodies)
 
     private readonly ArrayBufferWriter<byte> _output = new();
 
+    // The numbers of the messages whose content the measuring pass has not found. The second pass must find the same.
+    private readonly HashSet<long> _erased = [];
+    private readonly HashSet<long> _lost = [];
+
     public async Task WriteAsync(string root, ExportedFolder folder)
     {
         var (path, length) = ($"{root}/{ExportNames.OfFolder(folder.Row.Name)}", 0L);
-        HashSet<long> erased = [];
-        await foreach (var piece in ConvertAsync(folder, erased, isMeasuring: true))
+        _erased.Clear();
+        _lost.Clear();
+        await foreach (var piece in ConvertAsync(folder, isMeasuring: true))
         {
             length += piece.Length;
         }
 
         await archive.AddLinesAsync($"{path}.{ExportNames.FolderDetails}", folder.Details);
         await archive.AddFileAsync(
-            $"{path}.mbox", new PieceStream(length, ConvertAsync(folder, erased, isMeasuring: false)));
+            $"{path}.mbox", new PieceStream(length, ConvertAsync(folder, isMeasuring: false)));
     }
 
     private static string HeaderOf(ExportedFolder folder, FolderMessage message)
@@ -59,23 +64,50 @@ internal sealed class MboxExport(ExportArchive archive, ExportedBodies bodies)
         void Add(string name, string? value) => text.Append(string.IsNullOrEmpty(value) ? "" : $"{name}: {value}\n");
     }
 
-    /// <param name="erased">The messages that the measuring pass did not find. The other pass skips the same.</param>
-    private async IAsyncEnumerable<ReadOnlyMemory<byte>> ConvertAsync(
-        ExportedFolder folder, HashSet<long> erased, bool isMeasuring)
+    private async ValueTask<IAsyncEnumerable<ReadOnlyMemory<byte>>?> OpenToMeasureAsync(
+        ExportedFolder folder, FolderMessage message)
     {
-        foreach (var message in folder.View.Messages().Where(message => !erased.Contains(message.Number.Value)))
+        if (await bodies.OpenAsync(message) is not { } pieces)
         {
-            if (await bodies.OpenAsync(message) is not { } pieces)
-            {
-                _ = isMeasuring
-                    ? erased.Add(message.Number.Value)
-                    : throw new StoreUnavailableException("A message was erased while its folder was exported.");
-                continue;
-            }
+            _erased.Add(message.Number.Value);
+            bodies.CountErased(folder, message);
+            return null;
+        }
 
-            if (isMeasuring)
+        if (bodies.NoticeOctets is not null)
+        {
+            _lost.Add(message.Number.Value);
+        }
+
+        bodies.Count(folder, message);
+        return pieces;
+    }
+
+    private async ValueTask<IAsyncEnumerable<ReadOnlyMemory<byte>>?> OpenAgainAsync(FolderMessage message)
+    {
+        if (_erased.Contains(message.Number.Value))
+        {
+            return null;
+        }
+
+        var pieces = await bodies.OpenAsync(message)
+            ?? throw new StoreUnavailableException("A message was erased while its folder was exported.");
+        if (bodies.NoticeOctets.HasValue != _lost.Contains(message.Number.Value))
+        {
+            throw new StoreUnavailableException("A message was lost or repaired while its folder was exported.");
+        }
+
+        return pieces;
+    }
+
+    private async IAsyncEnumerable<ReadOnlyMemory<byte>> ConvertAsync(ExportedFolder folder, bool isMeasuring)
+    {
+        foreach (var message in folder.View.Messages())
+        {
+            var opening = isMeasuring ? OpenToMeasureAsync(folder, message) : OpenAgainAsync(message);
+            if (await opening is not { } pieces)
             {
-                bodies.Count(message);
+                continue;
             }
 
             var text = new MboxText(_output);

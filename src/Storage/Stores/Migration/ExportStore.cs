@@ -65,6 +65,21 @@ internal sealed class ExportStore(ISqlEngine engine)
             static row => (row.Number(0), row.Number(1), row.Number(2)), only?.Value ?? tenant.Value),
         cancellationToken).ConfigureAwait(false))[0];
 
+    /// <summary>Counts the messages whose loss is confirmed.</summary>
+    /// <param name="only">The one account to count, or null for all of the tenant's.</param>
+    public async ValueTask<long> CountLostAsync(TenantId tenant, AccountId? only, CancellationToken cancellationToken)
+    {
+        const string Count = """
+            SELECT count(*) FROM message m WHERE m.body IN (SELECT body FROM body_fault WHERE lost IS NOT NULL
+                UNION SELECT t.body FROM body_fault f JOIN body_tail t ON t.source = f.body WHERE f.lost IS NOT NULL)
+            AND (SELECT a.tenant FROM account a WHERE a.id = m.mailbox) = $1 AND $2 IN (0, m.mailbox + 0)
+            """;
+        var count = await engine.ReadAsync(
+            session => session.NumberAsync(Count, tenant.Value, only?.Value ?? 0), cancellationToken)
+            .ConfigureAwait(false);
+        return count ?? 0;
+    }
+
     /// <summary>Returns the POP3 unique-ids that came from another server, by message number.</summary>
     public async ValueTask<Dictionary<long, string>> ListForeignUniqueIdsAsync(
         MailboxId mailbox, CancellationToken cancellationToken) => (await engine.ReadAsync(
