@@ -315,12 +315,13 @@ internal sealed class SpoolSender(
         foreach (var row in rows)
         {
             RowEnd end;
+            var isUnfiltered = row.IsArchiveCopy || row.Envelope.Origin?.Kind == Shared.Sending.OriginKind.Account;
             if (failed.Count > 0 && !failed[^1].End.IsAboutMessage)
             {
                 // After a failure that does not depend on the message, the other rows would fail too.
                 end = failed[^1].End;
             }
-            else if (row.IsArchiveCopy || row.Envelope.Origin?.Kind == Shared.Sending.OriginKind.Account)
+            else if (isUnfiltered)
             {
                 end = await DeliverUnfilteredAsync(row);
             }
@@ -338,7 +339,7 @@ internal sealed class SpoolSender(
             {
                 failed.Add(new(row, end));
             }
-            else if (!row.IsArchiveCopy)
+            else if (!isUnfiltered)
             {
                 spool.Committed(end.Added);
                 await EndedAsync(row, end);

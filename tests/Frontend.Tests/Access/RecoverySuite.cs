@@ -1,5 +1,6 @@
 using System.Net;
 using System.Reflection;
+using System.Text.Json;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Storage;
@@ -111,6 +112,30 @@ public abstract class RecoverySuite(ManagedNode node)
         Assert.Equal(LinkRules.Expired, await ResetAsync(code));
         Assert.True((await node.Service<Invitations>().FindAsync(invitation, Cancelled)).IsRefused);
         Assert.Contains("can no longer reset", (await MailToAsync(Home))[^1], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_link_for_a_mailbox_with_a_script_is_traced_once()
+    {
+        await StartAsync();
+        var script = Path.Combine(Directory.CreateDirectory(node.NewPath()).FullName, "keep.sieve");
+        await File.WriteAllTextAsync(script, "keep;", Cancelled);
+        await node.OkAsync($"sieve put bob@{_d} {script} --activate");
+        await RunAsync("recovery set ann@{d} bob@{d}");
+        Assert.Null(await UseConfirmationAsync(await CodeInInboxAsync("bob", 0)));
+
+        // The mailbox gets its next message only after the first one has been reported.
+        await Resets.SendAsync(Ann, _browser, Cancelled);
+        _ = await CodeInInboxAsync("bob", 1);
+
+        var deliveries = 0;
+        await Until.TrueAsync(async () =>
+        {
+            var trace = JsonElement.Parse(await node.OkAsync($"trace --address bob@{_d} --json"));
+            deliveries = trace.EnumerateArray().Count(static one => one.GetProperty("event").ValueEquals("delivered"));
+            return deliveries >= 2;
+        });
+        Assert.Equal(2, deliveries);
     }
 
     [Fact]
