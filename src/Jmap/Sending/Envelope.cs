@@ -83,11 +83,13 @@ internal sealed record EnvelopeAddress(string Email, JsonObject? Parameters = nu
             return true;
         }
 
-        return value.AsText() is { } text && (Ascii.IsValid(text) || IsUtf8Address(text));
+        return value.AsText() is { } text && (Ascii.IsValid(text) || IsUtf8Recipient(name, text));
     }
 
-    /// <summary>Returns whether a value has the address type "utf-8" (RFC 6533 §3).</summary>
-    private static bool IsUtf8Address(string value) => value.StartsWith("utf-8;", StringComparison.OrdinalIgnoreCase);
+    /// <summary>Only ORCPT has the address type "utf-8" (RFC 6533 §3). All other values are ASCII.</summary>
+    private static bool IsUtf8Recipient(string name, string value) =>
+        name.Equals("ORCPT", StringComparison.OrdinalIgnoreCase)
+        && value.StartsWith("utf-8;", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>JMAP gives values without their SMTP encoding, but the length limits apply with it.</summary>
     private static EsmtpParameter Encode(string name, string? value)
@@ -97,7 +99,7 @@ internal sealed record EnvelopeAddress(string Email, JsonObject? Parameters = nu
             return new(name);
         }
 
-        if (name == "ORCPT" && IsUtf8Address(value))
+        if (IsUtf8Recipient(name, value))
         {
             return new(name, OriginalRecipient.Encode(value, isSmtpUtf8: false));
         }

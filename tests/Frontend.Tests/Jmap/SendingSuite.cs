@@ -158,6 +158,22 @@ public abstract partial class SendingSuite(ManagedNode node) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Only_an_original_recipient_may_have_a_value_in_utf8()
+    {
+        var email = await DraftAsync($"From: ann@{_d}");
+        var envelope = Envelope($"ann@{_d}", "a@far.test");
+
+        // As xtext, U+4E30 would become "+4E30", which means "N30".
+        envelope["mailFrom"]!["parameters"] = new JsonObject { ["ENVID"] = "utf-8;\u4E30" };
+        Same(new JsonArray("envelope"), (await SubmitAsync(email, envelope))["properties"]);
+
+        envelope["mailFrom"]!["parameters"] = new JsonObject { ["ENVID"] = "utf-8;a+b" };
+        envelope["rcptTo"]![0]!["parameters"] = new JsonObject { ["orcpt"] = "utf-8;\u4E30@far.test" };
+        var body = Convert.ToInt64(Id(await SubmitAsync(email, envelope))[1..], 16);
+        Assert.Equal(["utf-8;a+b"], await node.SqlAsync("SELECT envid FROM spool WHERE body = $1", body));
+    }
+
+    [Fact]
     public async Task Records_can_be_queried_followed_and_destroyed_but_not_cancelled()
     {
         var since = await StateAsync("EmailSubmission");
