@@ -18,7 +18,6 @@ internal sealed class ImapAccount : IDisposable
     private readonly ImapConnection _connection;
     private readonly ImapRetries _retries;
     private readonly ImapMetadata _metadata;
-    private readonly PublicFolderLister _publicFolders = new();
 
     public ImapAccount(ImapServer server, ImapCredentials login, ImapLimits limits, TimeProvider time)
     {
@@ -149,7 +148,7 @@ internal sealed class ImapAccount : IDisposable
     {
         if (IsPublic)
         {
-            return _publicFolders.ListAsync(client, cancellationToken);
+            return PublicFolderLister.ListAsync(client, cancellationToken);
         }
 
         return new PersonalFolderLister(client, _connection.IsGmail, leftOut).ListAsync(cancellationToken);

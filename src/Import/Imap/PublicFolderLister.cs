@@ -4,14 +4,13 @@ using MailKit.Net.Imap;
 namespace MailCluster.Import.Imap;
 
 /// <summary>Lists the public folders (RFC 2342 §5, "shared namespaces") for an <see cref="ImapAccount"/>.</summary>
-internal sealed class PublicFolderLister
+internal static class PublicFolderLister
 {
-    private readonly List<string> _unreadNames = [];
-
     /// <exception cref="SourceFault">The server shows no public folders.</exception>
-    public async Task<FolderListing> ListAsync(ImapClient client, CancellationToken cancellationToken)
+    public static async Task<FolderListing> ListAsync(ImapClient client, CancellationToken cancellationToken)
     {
         List<ReadableFolder> folders = [];
+        List<string> unreadNames = [];
         FolderNamespace[] all = [.. client.PersonalNamespaces, .. client.OtherNamespaces, .. client.SharedNamespaces];
         foreach (var space in client.SharedNamespaces)
         {
@@ -22,7 +21,7 @@ internal sealed class PublicFolderLister
             {
                 if (ImapFolders.Exists(folder) && !ImapFolders.IsSelectable(folder))
                 {
-                    _unreadNames.Add(ImapFolders.NameOf(folder, root));
+                    unreadNames.Add(ImapFolders.NameOf(folder, root));
                 }
             }
 
@@ -44,6 +43,6 @@ internal sealed class PublicFolderLister
             throw new SourceFault("The old server shows this user no public folders.");
         }
 
-        return new FolderListing(folders, _unreadNames, RefusedNamespaces: []);
+        return new FolderListing(folders, unreadNames, RefusedNamespaces: []);
     }
 }

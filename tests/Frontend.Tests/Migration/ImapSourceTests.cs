@@ -31,6 +31,45 @@ public sealed class ImapSourceTests
     public void An_invalid_server_address_is_refused(string text) => Assert.Null(ImapServer.Parse(text, true));
 
     [Fact]
+    public async Task A_repeated_listing_of_public_folders_keeps_no_name_of_the_first_attempt()
+    {
+        var token = TestContext.Current.CancellationToken;
+        var counts = 0;
+        using var server = new ChangingImapServer((_, command) =>
+            command.StartsWith("STATUS", StringComparison.Ordinal) && ++counts == 1
+                ? "NO Suggested Backoff Time: 1 milliseconds"
+                : null);
+        server.Rewrite = static (_, command, text) => command switch
+        {
+            "CAPABILITY" => "* CAPABILITY IMAP4rev1 NAMESPACE\r\n",
+            "NAMESPACE" => "* NAMESPACE ((\"\" \"/\")) NIL ((\"Public/\" \"/\"))\r\n",
+            _ when command.EndsWith("\"Public/*\"", StringComparison.Ordinal) =>
+                "* LIST (\\Noselect) \"/\" Public/Teams\r\n* LIST () \"/\" Public/Teams/Sales\r\n",
+            _ => text,
+        };
+        var serving = ServeTwiceAsync();
+        var address = ImapServer.Parse(server.Endpoint, isChecked: false)!;
+
+        using (var account = new ImapAccount(address, new(address, "ann", "secret", null), new(), TimeProvider.System))
+        {
+            account.IsPublic = true;
+            var folder = Assert.Single(await account.ListAsync(static _ => { }, token));
+
+            Assert.Equal(2, counts);
+            Assert.Equal([new UnreadName("Teams", IsParent: true)], folder.Messages.UnreadNames);
+        }
+
+        await serving;
+
+        // The import closes its connection while it waits.
+        async Task ServeTwiceAsync()
+        {
+            await server.ServeAsync(token);
+            await server.ServeAsync(token);
+        }
+    }
+
+    [Fact]
     public void A_list_names_users_their_mailboxes_and_perhaps_their_passwords() =>
         Assert.Equal(
             [
