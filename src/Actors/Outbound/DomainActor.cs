@@ -21,6 +21,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     private const string RefreshTimer = "refresh";
     private const string IdleTimer = "idle";
     private const string GoOnTimer = "go on";
+    private const string PauseTimer = "pause";
 
     /// <summary>How often a busy domain asks the store whether deferred rows have become due.</summary>
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(30);
@@ -47,7 +48,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
     private int _notificationsReceived;
     private bool _isReadingQueues;
 
-    /// <summary>True after a failed read or an attempt without a result. The next GoOn message ends it.</summary>
+    /// <summary>True after a failed read or an attempt without a result. Only PauseOver ends it.</summary>
     private bool _isPaused;
     private bool _isIdling;
     private DateTimeOffset _resumesAt;
@@ -117,6 +118,8 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
                 _backoff.IsFailureRecorded = read.IsRecorded;
                 break;
             case OutboundProtocol.GoOn:
+                break;
+            case OutboundProtocol.PauseOver:
                 _isPaused = false;
                 break;
             case OutboundProtocol.IdleOver:
@@ -144,7 +147,6 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
 
         if (_isPaused)
         {
-            GoOnAfter(FailurePause);
             return;
         }
 
@@ -247,6 +249,16 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         }
     }
 
+    /// <summary>The pause has its own timer, because that of <see cref="GoOnAfter"/> may fire earlier.</summary>
+    private void Pause()
+    {
+        if (!_isPaused)
+        {
+            _isPaused = true;
+            Timers.StartSingleTimer(PauseTimer, OutboundProtocol.PauseOver.Instance, FailurePause);
+        }
+    }
+
     /// <summary>
     /// Adjusts the pace and the backoff to the result of an attempt. The dispatcher has already committed any change of
     /// the rows.
@@ -275,7 +287,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
                 break;
             case SendEnd.Untouched:
                 rows.Pace.Ended();
-                _isPaused = true;
+                Pause();
                 break;
             case SendEnd.TooMany:
                 rows.Pace.Ended();
@@ -436,7 +448,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         _tenants.GetOrAdd(read.Queue)?.ReadEnded(read.Rows, read.IsAll);
         if (read.Rows is null)
         {
-            _isPaused = true;
+            Pause();
         }
     }
 
@@ -463,7 +475,7 @@ internal sealed class DomainActor : UntypedActor, IWithTimers, IDisposable
         }
         else
         {
-            _isPaused = true;
+            Pause();
         }
 
         _firstRead = null;

@@ -64,10 +64,16 @@ internal static class OutboundProtocol
     /// <summary>Tells whether the store has a failure recorded for the domain.</summary>
     public sealed record FailureRead(bool IsRecorded);
 
-    /// <summary>A pause has ended, or there may be room for another transfer.</summary>
+    /// <summary>A delay has ended, or there may be room for another transfer.</summary>
     public sealed record GoOn
     {
         public static readonly GoOn Instance = new();
+    }
+
+    /// <summary>The pause after a failure has ended.</summary>
+    public sealed record PauseOver
+    {
+        public static readonly PauseOver Instance = new();
     }
 
     /// <summary>Tells a domain's actor to reread the due rows from the store.</summary>

@@ -37,6 +37,30 @@ public sealed class OutboundFaultTests : IDisposable
     }
 
     [Fact]
+    public void A_domain_that_waits_for_a_slot_pauses_for_five_seconds_after_a_failed_read()
+    {
+        Use(new() { TransfersMax = 1 });
+        Pass(7);
+        Send("dave@b.test");
+        Pass(0.55);
+        _run.Hosts.Time = TimeSpan.FromSeconds(32);
+        Send("bob@a.test");
+        Send("carol@b.test");
+        Pass(29);
+
+        // The actor of b.test reads its queues again 30 seconds after its start, between two tries for the slot.
+        _run.Store.Spool.ReadsToFail = 1;
+        Pass(0.7);
+        Assert.Equal(0, _run.Store.Spool.ReadsToFail);
+
+        Pass(4);
+        Assert.Equal(1, _run.Hosts.Taken("bob@a.test"));
+        Assert.Equal(2, _run.Hosts.Transfers.Count);
+        Pass(2);
+        Assert.Equal(3, _run.Hosts.Transfers.Count);
+    }
+
+    [Fact]
     public void Two_tenants_alternate_at_a_domain_that_has_no_free_connection()
     {
         Use(new() { TransfersPerDomain = 1 });
