@@ -22,15 +22,18 @@ internal sealed class ForwardedDelivery
     private readonly DirectDelivery _direct;
     private readonly EntityRelay _relay;
     private readonly IBodyStore _bodies;
+    private readonly IMailboxStore _mailboxes;
     private readonly DeliveryOptions _options;
     private readonly DeliveryMetrics _metrics;
 
     public ForwardedDelivery(
-        DirectDelivery direct, EntityRelay relay, IBodyStore bodies, DeliveryOptions options, DeliveryMetrics metrics)
+        DirectDelivery direct, EntityRelay relay, IBodyStore bodies, IMailboxStore mailboxes, DeliveryOptions options,
+        DeliveryMetrics metrics)
     {
         _direct = direct;
         _relay = relay;
         _bodies = bodies;
+        _mailboxes = mailboxes;
         _options = options;
         _metrics = metrics;
         relay.Answer<DeliverMessage>(OnDeliverAsync);
@@ -154,6 +157,36 @@ internal sealed class ForwardedDelivery
         {
             return null;
         }
+    }
+
+    /// <summary>
+    /// Leaves out the mailboxes that no longer exist, after the other node has committed the message without a reply.
+    /// A single mailbox has got the message, because nothing is committed if all are removed.
+    /// </summary>
+    public async ValueTask<ImmutableArray<MailboxId>> WithoutRemovedAsync(ImmutableArray<MailboxId> mailboxes)
+    {
+        if (mailboxes.Length == 1)
+        {
+            return mailboxes;
+        }
+
+        var existing = mailboxes;
+        try
+        {
+            foreach (var mailbox in mailboxes)
+            {
+                if (await _mailboxes.LoadBriefAsync(mailbox, inboxMax: 0, CancellationToken.None) is null)
+                {
+                    existing = existing.Remove(mailbox);
+                }
+            }
+        }
+        catch (StoreUnavailableException)
+        {
+            // The message is stored, so the transaction must not fail. A bounce could not be written now either.
+        }
+
+        return existing;
     }
 
     /// <summary>Runs on the owning node, and delivers a message that another node has forwarded.</summary>

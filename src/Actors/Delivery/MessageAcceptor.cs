@@ -46,7 +46,11 @@ public sealed partial class MessageAcceptor
     {
         _answers = answers;
         _direct = new(region, spool.Features?.Copies, options, time, metrics, log.CreateLogger("MailCluster.Delivery"));
-        _forwarded = region.Relay is { } relay ? new ForwardedDelivery(_direct, relay, bodies, options, metrics) : null;
+        if (region.Relay is { } relay)
+        {
+            _forwarded = new(_direct, relay, bodies, region.Dependencies.Store, options, metrics);
+        }
+
         _spool = spool;
         _options = options;
         _time = time;
@@ -114,6 +118,11 @@ public sealed partial class MessageAcceptor
             {
                 // The spool may have refused the body because the other node has committed it after all.
                 (verdict, isSpooled) = await SettleAsync(_forwarded, plan, end.Mailboxes, wait, verdict);
+                if (!isSpooled)
+                {
+                    // The lost reply would have named the mailboxes that the owner has left out.
+                    mailboxes = await _forwarded.WithoutRemovedAsync(mailboxes);
+                }
             }
         }
         else

@@ -196,6 +196,33 @@ public sealed class ClusterDeliveryTests
         });
     }
 
+    [Fact]
+    public void A_removed_recipient_is_bounced_although_the_owners_reply_is_lost()
+    {
+        var run = new MailClusterRun();
+        run.Own(Bob, run.One);
+        run.Scheduler.Run(async () =>
+        {
+            run.Database.Remove(Bob);
+            var envelope = Envelopes.To(Alice, Bob);
+            envelope = envelope with
+            {
+                Recipients = [.. envelope.Recipients.Select(to => to with { Notify = NotifyOn.Failure })],
+            };
+            var message = new AcceptedMessage(run.Database.NextId(), new byte[100], 100, 0, 103, envelope);
+            run.Database.CommitTime = 2 * Moment;
+
+            var verdict = run.Two.Acceptor.AcceptAsync(message, TimeSpan.FromSeconds(30), CancellationToken.None);
+            await run.WaitAsync(Moment);
+            run.Network.Partition(run.One.Self.Id, run.Two.Self.Id);
+
+            Assert.Equal(AcceptVerdict.Committed, await verdict);
+            Assert.Equal(["body committed before"], run.Database.Refusals);
+            Assert.Single(run.Database.Rows(Alice));
+            Assert.Single(run.Database.Spool.Rows.Values, row => row.Envelope.Recipient == "sender@elsewhere.test");
+        });
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
