@@ -96,7 +96,7 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
     }
 
     /// <summary>Opens the connection if necessary. Returns null on success, otherwise the error.</summary>
-    public async Task<string?> OpenAsync()
+    public async Task<CommitAttempt.Failed?> OpenAsync()
     {
         if (_generation != _source.Generation)
         {
@@ -106,7 +106,7 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
         // Once the database has lost commits of this connection, every further attempt fails.
         if (Rollback is not null)
         {
-            return Rollback;
+            return new(Rollback);
         }
 
         if (_connection is not null)
@@ -117,7 +117,7 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
         var opened = await ConnectAsync().ConfigureAwait(false);
         if (opened.Connection is null)
         {
-            return opened.Fault;
+            return new(opened.Fault!);
         }
 
         try
@@ -133,7 +133,7 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
             if (!TryAdvancePosition(_token))
             {
                 await opened.Connection.DisposeAsync().ConfigureAwait(false);
-                return Rollback;
+                return new(Rollback!);
             }
 
             Use(opened.Connection, opened.Statements!);
@@ -142,7 +142,8 @@ internal sealed class CommitConnection(Func<CommitStatements> statements, int la
         catch (Exception thrown) when (PostgresErrors.IsOfDatabase(thrown))
         {
             await opened.Connection.DisposeAsync().ConfigureAwait(false);
-            return PostgresErrors.Text(thrown);
+            var isOutOfSpace = thrown is PostgresException error && PostgresErrors.IsOutOfSpace(error);
+            return new(PostgresErrors.Text(thrown), isOutOfSpace);
         }
     }
 

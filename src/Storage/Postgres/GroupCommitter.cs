@@ -38,7 +38,7 @@ internal sealed class GroupCommitter(
         }
         else if (health.FailsFast)
         {
-            outcomes.Fail(free);
+            outcomes.Fail(free, health.IsOutOfSpace);
         }
         else
         {
@@ -113,16 +113,15 @@ internal sealed class GroupCommitter(
                 return true;
 
             case CommitAttempt.Failed failed:
-                health.IsOutOfSpace = failed.IsOutOfSpace;
-                Fail(units, failed.Reason, isUnavailable: false);
+                Fail(units, failed, isUnavailable: false);
                 return true;
 
             case CommitAttempt.Locked locked when HasWaitedTooLong(locked, began, isProbe: units.Count == 0):
-                Fail(units, locked.Reason, isUnavailable: false);
+                Fail(units, new(locked.Reason), isUnavailable: false);
                 return true;
 
             case CommitAttempt.Again again when conflicts >= ConflictsMax:
-                Fail(units, again.Reason, isUnavailable: false);
+                Fail(units, new(again.Reason), isUnavailable: false);
                 return true;
 
             default:
@@ -231,7 +230,7 @@ internal sealed class GroupCommitter(
                 return new CommitAttempt.Failed(lost);
             }
 
-            health.Failed(unknown.Reason, isUnavailable: true);
+            health.Failed(new(unknown.Reason), isUnavailable: true);
             if (dependencies.Queue.IsClosed)
             {
                 return new CommitAttempt.Failed(unknown.Reason);
@@ -316,9 +315,9 @@ internal sealed class GroupCommitter(
         return connection.Rollback;
     }
 
-    private void Fail(IReadOnlyList<CommitUnit> units, string fault, bool isUnavailable)
+    private void Fail(IReadOnlyList<CommitUnit> units, CommitAttempt.Failed failure, bool isUnavailable)
     {
-        health.Failed(fault, isUnavailable);
-        outcomes.Fail(units);
+        health.Failed(failure, isUnavailable);
+        outcomes.Fail(units, failure.IsOutOfSpace);
     }
 }

@@ -14,8 +14,8 @@ internal sealed class LaneHealth(WriterDependencies dependencies)
     /// <summary>True from a failure until the next successful commit.</summary>
     public bool IsFailing { get; private set; }
 
-    /// <summary>True if the last error that the server reported was a full disk.</summary>
-    public bool IsOutOfSpace { get; set; }
+    /// <summary>True if the last failure was a full disk.</summary>
+    public bool IsOutOfSpace { get; private set; }
 
     public TimeSpan Backoff { get; private set; }
 
@@ -36,7 +36,7 @@ internal sealed class LaneHealth(WriterDependencies dependencies)
     public bool FailsFast => _isUnavailable && BackoffLeft > TimeSpan.Zero;
 
     /// <param name="isUnavailable">True if the database could not be reached, false if it reported an error.</param>
-    public void Failed(string fault, bool isUnavailable)
+    public void Failed(CommitAttempt.Failed failure, bool isUnavailable)
     {
         if (IsFailing)
         {
@@ -49,8 +49,9 @@ internal sealed class LaneHealth(WriterDependencies dependencies)
 
         IsFailing = true;
         _isUnavailable = isUnavailable;
+        IsOutOfSpace = failure.IsOutOfSpace;
         RestartBackoff();
-        dependencies.Availability.Fails(this, fault, isUnavailable);
+        dependencies.Availability.Fails(this, failure.Reason, isUnavailable);
     }
 
     public void RestartBackoff() => _failedAt = dependencies.Time.GetTimestamp();

@@ -51,7 +51,7 @@ internal sealed class LaneWriter : IAsyncDisposable
         _connection = connection;
         _dependencies = dependencies;
         _health = new LaneHealth(dependencies);
-        _outcomes = new WriteOutcomes(dependencies, _health);
+        _outcomes = new WriteOutcomes(dependencies);
         _committer = new GroupCommitter(batch, connection, _health, _outcomes, dependencies);
     }
 
@@ -66,7 +66,8 @@ internal sealed class LaneWriter : IAsyncDisposable
     public async Task<string?> OpenAsync(DatabaseSource source, NodePeer node)
     {
         await _connection.TakeAsync(source, node).ConfigureAwait(false);
-        return await _connection.OpenAsync().ConfigureAwait(false);
+        var failure = await _connection.OpenAsync().ConfigureAwait(false);
+        return failure?.Reason;
     }
 
     /// <summary>Switches to a new incarnation of the node. Completes when the running batch has finished.</summary>

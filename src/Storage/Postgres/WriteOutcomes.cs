@@ -8,7 +8,7 @@ namespace MailCluster.Storage.Postgres;
 /// Ends the write batches of one <see cref="LaneWriter"/>. It logs and counts each outcome, and passes it to the actors
 /// that wait for it.
 /// </summary>
-internal sealed class WriteOutcomes(WriterDependencies dependencies, LaneHealth health)
+internal sealed class WriteOutcomes(WriterDependencies dependencies)
 {
     public void Committed(IReadOnlyList<CommitUnit> units)
     {
@@ -41,12 +41,12 @@ internal sealed class WriteOutcomes(WriterDependencies dependencies, LaneHealth 
     }
 
     /// <summary>Ends write batches that the database could not commit.</summary>
-    public void Fail(IReadOnlyList<CommitUnit> units)
+    public void Fail(IReadOnlyList<CommitUnit> units, bool isOutOfSpace = false)
     {
         dependencies.Metrics.UnitsFailed.Add(units.Count);
         foreach (var unit in units)
         {
-            End(unit, health.IsOutOfSpace ? CommitOutcome.OutOfSpace : CommitOutcome.StoreFailed);
+            End(unit, isOutOfSpace ? CommitOutcome.OutOfSpace : CommitOutcome.StoreFailed);
         }
     }
 

@@ -196,6 +196,31 @@ public sealed class PostgresOutageTests
     }
 
     [Fact]
+    public async Task Writes_fail_as_out_of_space_only_while_the_server_says_so()
+    {
+        Assert.SkipWhen(PostgresServer.Missing is not null, PostgresServer.Missing ?? "");
+        using var server = new PostgresServer();
+        using var engine = new PostgresEngine(server) { Configure = options => options with { CommitConnections = 1 } };
+        await using var store = await engine.OpenPostgresAsync(TimeProvider.System);
+        var alice = await store.AddUserAsync();
+
+        // Probes and new connections write this table too, so nothing succeeds from now on.
+        await engine.ExecuteAsync(
+            "CREATE FUNCTION full_disk() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE EXCEPTION USING "
+            + "ERRCODE = '53100', MESSAGE = 'could not extend file: No space left on device'; END $$; "
+            + "CREATE TRIGGER full_disk BEFORE UPDATE ON commit_token FOR EACH ROW EXECUTE FUNCTION full_disk()");
+        for (var number = 1; number <= 3; number++)
+        {
+            Assert.Equal(CommitOutcome.OutOfSpace, await DeliverAsync(store, alice, number));
+        }
+
+        server.Stop();
+
+        await PostgresFenceTests.WaitAsync(
+            async () => await DeliverAsync(store, alice, 4) == CommitOutcome.StoreFailed);
+    }
+
+    [Fact]
     public async Task An_unsendable_write_batch_fails_without_affecting_others()
     {
         using var engine = new PostgresEngine { Configure = options => options with { CommitConnections = 1 } };
