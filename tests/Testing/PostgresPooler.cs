@@ -16,7 +16,8 @@ public sealed class PostgresPooler : IDisposable
 
     /// <param name="database">The connection string of the database.</param>
     /// <param name="mode">"session", "transaction" or "statement".</param>
-    public PostgresPooler(string database, string mode, int poolSize = 100)
+    /// <param name="more">Further lines of the section [pgbouncer].</param>
+    public PostgresPooler(string database, string mode, int poolSize = 100, params string[] more)
     {
         var target = new NpgsqlConnectionStringBuilder(database);
         var port = FreePort.Reserve();
@@ -36,6 +37,7 @@ public sealed class PostgresPooler : IDisposable
             $"auth_file = {users}",
             $"pool_mode = {mode}",
             string.Create(CultureInfo.InvariantCulture, $"default_pool_size = {poolSize}"),
+            .. more,
         ]);
         if (Environment.IsPrivilegedProcess)
         {

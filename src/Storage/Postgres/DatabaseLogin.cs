@@ -4,8 +4,9 @@ using Npgsql;
 namespace MailCluster.Storage.Postgres;
 
 /// <summary>Opens each connection of a node with the current password, and records why the server refuses.</summary>
-internal sealed class DatabaseLogin(string? password, ILogger log)
+internal sealed class DatabaseLogin(string? password, PrimaryServer primary, ILogger log)
 {
+    private readonly PoolerLogins _logins = new(primary);
     private volatile string? _password = password;
     private volatile bool _hasConnected;
     private Refusal? _refusal;
@@ -29,7 +30,7 @@ internal sealed class DatabaseLogin(string? password, ILogger log)
         try
         {
             server.Password = _password!;
-            var connection = await server.OpenConnectionAsync(cancellationToken).ConfigureAwait(false);
+            var connection = await _logins.OpenAsync(server, cancellationToken).ConfigureAwait(false);
             _hasConnected = true;
             if (Interlocked.Exchange(ref _refusal, null) is not null)
             {

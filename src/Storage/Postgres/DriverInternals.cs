@@ -7,7 +7,7 @@ using Npgsql.Internal;
 
 namespace MailCluster.Storage.Postgres;
 
-/// <summary>The two things that a failover needs and for which Npgsql has no public API (decision 93).</summary>
+/// <summary>The things that a failover needs and for which Npgsql has no public API (decision 93).</summary>
 internal static class DriverInternals
 {
     /// <summary>A socket directory that cannot exist, so that connecting fails at once.</summary>
@@ -15,6 +15,9 @@ internal static class DriverInternals
         new NpgsqlSlimDataSourceBuilder("Host=/dev/null;Pooling=false;GSS Encryption Mode=Disable").Build();
 
     public static Socket SocketOf(NpgsqlConnection connection) => SocketField(ConnectorOf(connection));
+
+    /// <summary>Returns the stream of the protocol's messages, which is above TLS.</summary>
+    public static Stream StreamOf(NpgsqlConnection connection) => StreamField(ConnectorOf(connection));
 
     /// <summary>
     /// Makes a timeout or a cancellation only close the connection, which must not be from the driver's pool. A cancel
@@ -29,6 +32,9 @@ internal static class DriverInternals
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_socket")]
     private static extern ref Socket SocketField(NpgsqlConnector connector);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_stream")]
+    private static extern ref Stream StreamField(NpgsqlConnector connector);
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "<DataSource>k__BackingField")]
     private static extern ref NpgsqlDataSource DataSourceField(NpgsqlConnector connector);

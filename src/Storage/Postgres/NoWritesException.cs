@@ -9,4 +9,7 @@ namespace MailCluster.Storage.Postgres;
 internal sealed class NoWritesException(string message, bool isPassing) : NpgsqlException(message)
 {
     public override bool IsTransient => isPassing;
+
+    /// <summary>True if a pooler has reused an old session, so that the next login may reach another server.</summary>
+    public bool IsOfReusedSession { get; init; }
 }

@@ -27,9 +27,9 @@ public sealed class PostgresDatabase
 
     private PostgresDatabase(NpgsqlConnectionStringBuilder connection, ILogger log)
     {
-        Login = new(connection.Password, log);
         _connection = connection;
         Primary = new(log);
+        Login = new(connection.Password, Primary, log);
         Ages = new(ConnectionLifetime);
         _servers = ServersOf(connection);
         _search = new(_servers, Login, server => Connect(

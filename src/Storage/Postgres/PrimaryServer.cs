@@ -10,7 +10,7 @@ namespace MailCluster.Storage.Postgres;
 /// </summary>
 internal sealed class PrimaryServer(ILogger log)
 {
-    /// <summary>Selects the server's start time, and why it accepts no writes, or NULL.</summary>
+    /// <summary>Selects the server's start time, why it accepts no writes or NULL, and the session's process.</summary>
     public const string ReadState =
         """
         SELECT (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint,
@@ -18,12 +18,18 @@ internal sealed class PrimaryServer(ILogger log)
             THEN 'it is a standby; set Host to the primary, or list all servers'
         WHEN current_setting('default_transaction_read_only') = 'on'
             THEN 'default_transaction_read_only is on for the server, the database or the user; turn it off'
-        END
+        END,
+        pg_backend_pid()
         """;
 
+    /// <summary>PgBouncer keeps an unused connection for this long by default (server_idle_timeout).</summary>
+    private static readonly TimeSpan PoolerIdleTime = TimeSpan.FromMinutes(10);
+
     private readonly Lock _gate = new();
-    private readonly List<Socket> _sockets = [];
+    private readonly List<Link> _links = [];
     private long? _server;
+    private long? _changed;
+    private volatile bool _isPooled;
     private volatile int _generation;
     private volatile bool _isReadOnly;
     private volatile bool _isSilent;
@@ -37,10 +43,27 @@ internal sealed class PrimaryServer(ILogger log)
     /// <summary>True from a late health check until the next login.</summary>
     public bool IsSilent => _isSilent;
 
+    /// <summary>True once a connection has gone through a pooler.</summary>
+    public bool IsPooled => _isPooled;
+
+    /// <summary>True if a pooler may give a login a connection to a server that does not answer.</summary>
+    public bool MayPoolerBeStale
+    {
+        get
+        {
+            lock (_gate)
+            {
+                var hasChanged = _changed is { } at && TimeProvider.System.GetElapsedTime(at) < PoolerIdleTime;
+                return _isPooled && (_isSilent || hasChanged);
+            }
+        }
+    }
+
     public void NoteSilence() => _isSilent = true;
 
     /// <summary>Registers a new connection to a writable server, which is the primary from now on.</summary>
-    public void Register(NpgsqlConnection connection, long server)
+    /// <param name="isPooled">True if the connection goes through a pooler.</param>
+    public void Register(NpgsqlConnection connection, long server, bool isPooled)
     {
         lock (_gate)
         {
@@ -52,8 +75,10 @@ internal sealed class PrimaryServer(ILogger log)
             _server = server;
             _isReadOnly = false;
             _isSilent = false;
-            _ = _sockets.RemoveAll(static socket => socket.SafeHandle.IsClosed);
-            _sockets.Add(DriverInternals.SocketOf(connection));
+            _isPooled |= isPooled;
+            _ = _links.RemoveAll(static link => link.Socket.SafeHandle.IsClosed);
+            var toPooler = isPooled ? DriverInternals.StreamOf(connection) : null;
+            _links.Add(new(DriverInternals.SocketOf(connection), toPooler));
         }
     }
 
@@ -74,8 +99,9 @@ internal sealed class PrimaryServer(ILogger log)
     }
 
     /// <summary>Checks the values of <see cref="ReadState"/>, from a new or an open connection.</summary>
+    /// <param name="isReused">See <see cref="NoWritesException.IsOfReusedSession"/>.</param>
     /// <exception cref="NoWritesException">The server is not writable.</exception>
-    public void RequireWritable(long server, string? refusal)
+    public void RequireWritable(long server, string? refusal, bool isReused = false)
     {
         if (refusal is null)
         {
@@ -91,7 +117,7 @@ internal sealed class PrimaryServer(ILogger log)
             }
         }
 
-        throw new NoWritesException(refusal, isPassing: false);
+        throw new NoWritesException(refusal, isPassing: false) { IsOfReusedSession = isReused };
     }
 
     private static void Break(Socket socket)
@@ -110,12 +136,21 @@ internal sealed class PrimaryServer(ILogger log)
     {
         PostgresLog.PrimaryChanged(log, reason);
         _server = null;
+        _changed = TimeProvider.System.GetTimestamp();
         _generation++;
-        foreach (var socket in _sockets)
+        foreach (var (socket, toPooler) in _links)
         {
+            if (toPooler is not null)
+            {
+                _ = PooledSessions.MarkBusyAsync(toPooler);
+            }
+
             Break(socket);
         }
 
-        _sockets.Clear();
+        _links.Clear();
     }
+
+    /// <param name="ToPooler">Null for a direct connection.</param>
+    private readonly record struct Link(Socket Socket, Stream? ToPooler);
 }

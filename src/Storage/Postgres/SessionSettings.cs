@@ -92,15 +92,29 @@ internal sealed class SessionSettings
                 new(CheckClient),
             },
         };
-        await using var answers = await batch.ExecuteReaderAsync().ConfigureAwait(false);
-        _ = await answers.ReadAsync().ConfigureAwait(false);
-        var server = answers.GetInt64(0);
-        var refusal = answers.GetValue(1) as string;
-        while (await answers.NextResultAsync().ConfigureAwait(false))
+        long server;
+        string? refusal;
+        bool isPooled;
+        await using (var answers = await batch.ExecuteReaderAsync().ConfigureAwait(false))
         {
+            _ = await answers.ReadAsync().ConfigureAwait(false);
+            server = answers.GetInt64(0);
+            refusal = answers.GetValue(1) as string;
+
+            // A pooler announces a process id of its own.
+            isPooled = answers.GetInt32(2) != connection.ProcessID;
+            while (await answers.NextResultAsync().ConfigureAwait(false))
+            {
+            }
         }
 
-        primary.RequireWritable(server, refusal);
-        primary.Register(connection, server);
+        var isReused = false;
+        if (refusal is not null && isPooled)
+        {
+            isReused = await PooledSessions.DiscardAsync(connection).ConfigureAwait(false);
+        }
+
+        primary.RequireWritable(server, refusal, isReused);
+        primary.Register(connection, server, isPooled);
     }
 }

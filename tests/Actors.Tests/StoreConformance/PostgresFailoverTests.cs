@@ -26,6 +26,7 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
     private PostgresDatabase _database = null!;
     private PostgresMailStore _store = null!;
     private PostgresClusterStore _cluster = null!;
+    private PostgresPooler? _pooler;
     private NodePeer _node;
 
     public PostgresFailoverTests()
@@ -48,6 +49,7 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
     {
         _primary.Dispose();
         _standby.Dispose();
+        _pooler?.Dispose();
         await _store.DisposeAsync();
         await _cluster.DisposeAsync();
         _endpoint.Dispose();
@@ -87,6 +89,57 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
         await delivery;
         Assert.Equal((long[])[1], await _store.NumbersAsync(alice));
         Assert.Equal(RenewAnswer.Renewed, await _cluster.RenewAsync(_node, Patient, Token));
+    }
+
+    [Fact]
+    public async Task A_node_leaves_a_read_only_primary_to_which_a_pooler_has_many_idle_connections()
+    {
+        await OpenThroughPoolerAsync(idleConnections: 40);
+        var alice = await _store.AddUserAsync();
+
+        await _primary.SwitchOverAsync(_standby);
+        _endpoint.TargetPort = _standby.Port;
+        await UntilAsync(() => _database.Primary.Generation > 0 && !_database.Primary.IsReadOnly);
+        await UntilAsync(() => _store.Fault is null);
+
+        await _store.DeliverAsync(alice, 1);
+        Assert.Equal((long[])[1], await _store.NumbersAsync(alice));
+        Assert.Equal(RenewAnswer.Renewed, await _cluster.RenewAsync(_node, Patient, Token));
+    }
+
+    [Fact]
+    public async Task One_login_gets_past_all_idle_connections_that_a_pooler_has_to_a_read_only_primary()
+    {
+        await OpenThroughPoolerAsync(idleConnections: 10);
+        await using var source = PostgresDatabase.WithoutChecks(_pooler!.ConnectionString).CreateSource("test");
+        await UntilCountAsync(
+            "FROM pg_stat_activity WHERE backend_start > now() - interval '1 s' AND query = 'DISCARD ALL'", 0);
+
+        await _primary.SwitchOverAsync(_standby);
+        _endpoint.TargetPort = _standby.Port;
+
+        await using var connection = await source.OpenAsync(Token);
+        Assert.Equal(_standby.Port, await Sql.ScalarAsync<int>(connection, "SELECT inet_server_port()", Token));
+    }
+
+    /// <summary>PgBouncer tests a connection that has been idle for long, and lets a client wait for that.</summary>
+    [Theory]
+    [InlineData("server_check_delay = 1000")]
+    [InlineData("server_check_delay = 0")]
+    public async Task A_commit_moves_from_a_silent_primary_to_which_a_pooler_has_idle_connections(string setting)
+    {
+        await OpenThroughPoolerAsync(idleConnections: 6, setting);
+        var alice = await _store.AddUserAsync();
+
+        _primary.Pause();
+        var delivery = _store.DeliverAsync(alice, 1);
+        _standby.Promote();
+        _endpoint.TargetPort = _standby.Port;
+
+        await delivery.WaitAsync(TimeSpan.FromMinutes(1), Token);
+        Assert.Equal((long[])[1], await _store.NumbersAsync(alice));
+        Assert.Equal(RenewAnswer.Renewed, await _cluster.RenewAsync(_node, Patient, Token));
+        await UntilAsync(() => _store.Fault is null);
     }
 
     [Fact]
@@ -191,10 +244,25 @@ public sealed class PostgresFailoverTests : IAsyncLifetime
     private Task UntilCountAsync(string sessions, long count) => PostgresFenceTests.WaitAsync(
         async () => count.Equals(await _primary.ExecuteAsync($"SELECT count(*) {sessions}")));
 
+    /// <param name="idleConnections">The pooler keeps at least this many, as it does after a node has left.</param>
+    private async Task OpenThroughPoolerAsync(int idleConnections, params string[] settings)
+    {
+        Assert.SkipWhen(PostgresPooler.Missing is not null, PostgresPooler.Missing ?? "");
+        _pooler = new(_endpoint.Through(await _engine.ConnectionAsync()), "session", more: settings);
+        await OpenAsync(Patient);
+        await using var source = _database.CreateSource("test", static connection => connection.Pooling = false);
+        var opening = Enumerable.Range(0, idleConnections).Select(_ => source.OpenAsync(Token).AsTask());
+        foreach (var connection in await Task.WhenAll(opening))
+        {
+            await connection.DisposeAsync();
+        }
+    }
+
     private async Task OpenAsync(TimeSpan silence, string settings = "")
     {
         var time = TimeProvider.System;
-        var connection = _endpoint.Through(await _engine.ConnectionAsync()) + settings;
+        var connection = _pooler?.ConnectionString ?? _endpoint.Through(await _engine.ConnectionAsync());
+        connection += settings;
         var options = new PostgresStoreOptions { Silence = silence, CommitConnections = 2, RunsOwnJobs = false };
         _database = await PostgresDatabase.OpenAsync(connection, time, _engine.Log, Token);
         _store = await PostgresMailStore.OpenAsync(_database, _node, options, time, _engine.Log, _meters, Token);
