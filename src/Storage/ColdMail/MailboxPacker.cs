@@ -12,7 +12,10 @@ namespace MailCluster.Storage.ColdMail;
 /// <param name="HasMore">True if the same mailbox has more to pack now.</param>
 internal readonly record struct PackResult(int Bodies, long Octets, bool HasMore);
 
-/// <summary>Packs the cold messages of a mailbox in the order of their arrival, up to the first recent one.</summary>
+/// <summary>
+/// Packs the cold messages of a mailbox in the order in which they were stored. The position stops before the first
+/// recent message. After that one, only the messages that no <see cref="PackScan"/> covers are looked at.
+/// </summary>
 /// <param name="moveToObjects">Gives a body the form that it has in a store with objects.</param>
 internal sealed class MailboxPacker(
     BodyRows rows, PackWriter writer, Func<BodyForm, CancellationToken, Task<bool>> moveToObjects, ILogger log)
@@ -30,7 +33,7 @@ internal sealed class MailboxPacker(
     {
         var position = await rows.Engine.ReadByIndexAsync(
             session => PackPositions.FindAsync(session, mailbox), cancellationToken).ConfigureAwait(false);
-        var draft = new Draft(mailbox, position.Number);
+        var draft = new Draft(mailbox, position);
         for (var page = 0; page < PagesMax && draft.HasMore && !draft.IsFull; page++)
         {
             await AddPageAsync(draft, age, cancellationToken).ConfigureAwait(false);
@@ -42,7 +45,7 @@ internal sealed class MailboxPacker(
             // The position is saved with the pack, so a failover cannot keep the one and lose the other.
             switched = await writer.StoreAsync(content, SaveAsync, cancellationToken).ConfigureAwait(false);
         }
-        else if (draft.Reached([]) != position.Number)
+        else if (draft.Reached([]) != position)
         {
             _ = await rows.Engine.WriteAsync(session => SaveAsync(session, []), cancellationToken)
                 .ConfigureAwait(false);
@@ -53,7 +56,7 @@ internal sealed class MailboxPacker(
         return new(packed, draft.Content?.Octets ?? 0, draft.HasMore && hasAdvanced);
 
         ValueTask<int> SaveAsync(ISqlSession session, IReadOnlyList<PackEntry> entries) =>
-            PackPositions.SaveAsync(session, mailbox, position with { Number = draft.Reached(entries) });
+            PackPositions.SaveAsync(session, mailbox, draft.Reached(entries));
     }
 
     /// <summary>A large body must be an object first. A small plain one must be entirely in its row.</summary>
@@ -72,16 +75,23 @@ internal sealed class MailboxPacker(
         var page = await rows.Engine.ReadByIndexAsync(
             session => PackPositions.ListMessagesAsync(session, draft.Mailbox, draft.Last, age, MessagesPerPage),
             cancellationToken).ConfigureAwait(false);
-        var cold = page.TakeWhile(static message => message.IsCold).ToArray();
-        var found = await rows.ListAsync(
-            Array.ConvertAll(cold, static message => message.Body), BodyLayout.HeadOctetsMax, cancellationToken)
-            .ConfigureAwait(false);
-        var unpacked = found.Where(static row => row is { Pack: null, Tail: null }).ToDictionary(static row => row.Id);
-        foreach (var message in cold)
+        var unpacked = await ReadColdBodiesAsync(page, cancellationToken).ConfigureAwait(false);
+        foreach (var message in page)
         {
             if (draft.IsFull)
             {
                 return;
+            }
+
+            if (message.Number <= draft.Last)
+            {
+                continue;
+            }
+
+            if (!message.IsCold)
+            {
+                draft.Leave(message);
+                continue;
             }
 
             if (unpacked.Remove(message.Body, out var row) && !draft.Wanted.ContainsKey(row.Id))
@@ -92,7 +102,21 @@ internal sealed class MailboxPacker(
             draft.Last = message.Number;
         }
 
-        draft.HasMore = cold.Length == MessagesPerPage;
+        draft.HasMore = page.Length == MessagesPerPage;
+    }
+
+    /// <summary>Returns the bodies of the cold messages that are not packed yet, by their ids.</summary>
+    private async Task<Dictionary<long, BodyRow>> ReadColdBodiesAsync(
+        IEnumerable<UnpackedMessage> page, CancellationToken cancellationToken)
+    {
+        long[] bodies = [.. page.Where(static message => message.IsCold).Select(static message => message.Body)];
+        if (bodies.Length == 0)
+        {
+            return [];
+        }
+
+        var found = await rows.ListAsync(bodies, BodyLayout.HeadOctetsMax, cancellationToken).ConfigureAwait(false);
+        return found.Where(static row => row is { Pack: null, Tail: null }).ToDictionary(static row => row.Id);
     }
 
     private async Task AddAsync(Draft draft, UnpackedMessage message, BodyRow row, CancellationToken stop)
@@ -130,10 +154,14 @@ internal sealed class MailboxPacker(
         failure is CryptographicException || (failure is StoreUnavailableException unread && unread.IsBodyLost());
 
     /// <summary>The state of one call.</summary>
-    private sealed class Draft(long mailbox, long after)
+    private sealed class Draft(long mailbox, PackPosition start)
     {
         /// <summary>Limits the time of a call in which large bodies must become objects first.</summary>
         private const long MovedOctetsMax = 256L << 20;
+
+        /// <summary>The last message before the first recent one, or null until a recent one is found.</summary>
+        private long? _lastInOrder;
+        private long _oldestLeft = start.Scan.Oldest;
 
         public long Mailbox => mailbox;
 
@@ -144,7 +172,7 @@ internal sealed class MailboxPacker(
         public Dictionary<long, long> Wanted { get; } = [];
 
         /// <summary>The number of the last message that was handled.</summary>
-        public long Last { get; set; } = after;
+        public long Last { get; set; } = start.Number;
 
         public long MovedOctets { get; set; }
 
@@ -152,11 +180,22 @@ internal sealed class MailboxPacker(
 
         public bool IsFull => Content?.IsFull == true || MovedOctets >= MovedOctetsMax;
 
-        /// <summary>The position stays before a body that was locked or changed, so the next pass tries it.</summary>
-        public long Reached(IReadOnlyList<PackEntry> switched)
+        /// <summary>Passes over a recent message, and over all others that have been looked at before.</summary>
+        public void Leave(UnpackedMessage message)
         {
-            var left = Wanted.Keys.Except(switched.Select(static entry => entry.Body)).ToArray();
-            return left.Length == 0 ? Last : left.Min(body => Wanted[body]) - 1;
+            _lastInOrder ??= Last;
+            _oldestLeft = Math.Min(_oldestLeft, message.EarlyDate);
+            Last = Math.Max(message.Number, start.Scan.Number);
+        }
+
+        /// <summary>Both numbers stay before a body that was locked or changed, so the next pass tries it.</summary>
+        public PackPosition Reached(IReadOnlyList<PackEntry> switched)
+        {
+            var left = Wanted.Keys.Except(switched.Select(static entry => entry.Body));
+            var handled = left.Select(body => Wanted[body] - 1).DefaultIfEmpty(Last).Min();
+            var number = Math.Min(handled, _lastInOrder ?? Last);
+            var scanned = Math.Max(handled, start.Scan.Number);
+            return new(start.Round, number, scanned > number ? new(scanned, _oldestLeft) : PackScan.None);
         }
     }
 }

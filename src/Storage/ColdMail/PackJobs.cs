@@ -144,8 +144,7 @@ internal sealed class PackJobs
                 .ConfigureAwait(false);
             long[] own = [.. page.Where(jobs.IsOwn)];
             var age = ColdAge.Before(Limit - jobs.QuarterOfAge(CollectingMax));
-            var due = await jobs.Engine.ReadByIndexAsync(
-                session => PackPositions.ListDueAsync(session, own, age), cancellationToken).ConfigureAwait(false);
+            var due = await DueMailboxes.ListAsync(jobs.Engine, own, age, cancellationToken).ConfigureAwait(false);
             var tasks = due.Select(static mailbox => new PackTask(mailbox, mailbox));
             return new(tasks, page.Length == RowsPerPage ? page[^1] : null);
         }

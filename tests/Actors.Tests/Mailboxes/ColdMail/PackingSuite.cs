@@ -1,6 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tests.Mailboxes.ObjectStorage;
 using MailCluster.Actors.Tests.StoreConformance;
+using MailCluster.Shared;
 using MailCluster.Storage.ColdMail;
 using MailCluster.Storage.ObjectStorage;
 using Xunit;
@@ -86,6 +87,129 @@ public abstract class PackingSuite(SealingEngine sealing) : PackedStoreSuite(sea
 
         await AgeAndPackAsync();
         Assert.Equal(4, (await TotalsAsync()).Bodies);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(300)]
+    public async Task Old_mail_behind_recent_mail_is_packed_at_once_and_the_recent_mail_when_it_is_old(int recentCount)
+    {
+        await RestartAsync();
+        var recent = await DeliverAsync(recentCount, 100);
+        var archive = await DeliverAsync(70, date: Time.GetUtcNow().AddYears(-3));
+
+        await PackAsync();
+
+        Assert.Equal(70, (await TotalsAsync()).Bodies);
+        Assert.Equal(["0"], await Engine.QueryAsync("SELECT CAST(number AS text) FROM pack_position"));
+
+        Time.Move(TimeSpan.FromHours(1));
+        var appended = await DeliverAsync(1, date: Time.GetUtcNow().AddYears(-1));
+        await PackAsync();
+        Assert.Equal(71, (await TotalsAsync()).Bodies);
+
+        await AgeAndPackAsync();
+        Assert.Equal(71 + recentCount, (await TotalsAsync()).Bodies);
+        await AssertReadsAsync([recent[0], .. archive, .. appended]);
+    }
+
+    [Fact]
+    public async Task Imported_mail_that_is_not_cold_yet_is_packed_by_its_own_age()
+    {
+        await RestartAsync();
+        await DeliverAsync(1);
+        await DeliverAsync(2, date: Time.GetUtcNow() - (Age * 0.9));
+        await DeliverAsync(4, date: Time.GetUtcNow() - (Age * 0.5));
+        List<long> packed = [];
+
+        for (var pass = 0; pass < 5; pass++)
+        {
+            await PackAsync();
+            packed.Add((await TotalsAsync()).Bodies);
+            Time.Move(Age * 0.2);
+        }
+
+        Assert.Equal([0, 0, 2, 2, 6], packed);
+    }
+
+    [Fact]
+    public async Task Mail_is_packed_when_an_import_has_corrected_its_date()
+    {
+        await RestartAsync();
+        var mail = await DeliverAsync(3);
+        await PackAsync();
+
+        var date = Time.GetUtcNow().AddYears(-3).ToUnixTimeMilliseconds();
+        var correction = new StoreOperation.CorrectMessages(
+            await MailboxAsync(), FolderId.Inbox, [new(new(mail[1].Number), date, null)], new(100));
+        Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(correction));
+        await PackAsync();
+
+        Assert.NotNull(await PlaceAsync(mail[1]));
+        Assert.Equal(1, (await TotalsAsync()).Bodies);
+    }
+
+    [Fact]
+    public async Task Old_mail_behind_recent_mail_is_packed_again_after_a_move_back_under_the_previous_release()
+    {
+        await RestartAsync();
+        await DeliverAsync(1);
+        await DeliverAsync(2, date: Time.GetUtcNow().AddYears(-3));
+        await PackAsync();
+        Assert.Equal(2, (await TotalsAsync()).Bodies);
+
+        await RestartAsync();
+        var walk = new BodyWalk(Storage, Time);
+        for (long? after = 0; after is not null;)
+        {
+            after = (await walk.MoveAsync(toObjects: false, after.Value, long.MaxValue, Token)).Next;
+        }
+
+        // 0.9.0 saves a position in the new round, and leaves the other columns as they are.
+        await Engine.QueryAsync("UPDATE pack_position SET round = (SELECT pack_round FROM body_store), number = 0");
+        Assert.Equal(0, (await TotalsAsync()).Bodies);
+        await PackAsync();
+
+        Assert.Equal(2, (await TotalsAsync()).Bodies);
+    }
+
+    [Fact]
+    public async Task A_pass_does_not_read_the_recent_mail_that_an_earlier_pass_has_seen()
+    {
+        await RestartAsync();
+        var recent = await DeliverAsync(1000, 100, date: Time.GetUtcNow().AddDays(-1));
+        await PackAsync();
+        await DeliverAsync(100, 100);
+        await PackAsync();
+        await Engine.QueryAsync("ANALYZE");
+
+        var survey = PackPositions.Survey.Replace("= ANY ($3)", "= $3", StringComparison.Ordinal);
+        Assert.InRange(await Engine.CostAsync(survey, 0L, 0L, (await MailboxAsync()).Value), 1, 300);
+
+        // The packer would find this message only by reading it again.
+        await Engine.QueryAsync($"UPDATE message SET internal_date = 0 WHERE number = {recent[500].Number}");
+        await Engine.QueryAsync($"UPDATE pack_position SET scan_oldest = {PackScan.NoDate}");
+        await DeliverAsync(1, date: Time.GetUtcNow().AddYears(-3));
+        await PackAsync();
+        Assert.Equal(1, (await TotalsAsync()).Bodies);
+        Assert.Null(await PlaceAsync(recent[500]));
+    }
+
+    [Fact]
+    public async Task Moving_packed_mail_does_not_end_the_collecting_of_cold_mail()
+    {
+        await RestartAsync();
+        var old = (await DeliverAsync(1))[0];
+        await AgeAndPackAsync();
+        await DeliverAsync(1);
+        Time.Move(Age * 1.1);
+        var copy = Arrival(await MailboxAsync(), new(old.Id, default, old.Octets.Length, 0));
+        copy = copy with { InternalDate = Time.GetUtcNow().AddYears(-1) };
+        Assert.Equal(CommitOutcome.Committed, await Store.CommitAsync(copy));
+
+        await PackAsync();
+
+        Assert.Equal(1, (await TotalsAsync()).Bodies);
     }
 
     [Fact]

@@ -36,6 +36,23 @@ public sealed class PostgresPackLockTests : PackedStoreSuite
     }
 
     [Fact]
+    public async Task A_locked_body_behind_recent_mail_is_packed_in_the_next_pass()
+    {
+        await RestartAsync();
+        await DeliverAsync(1);
+        var old = await DeliverAsync(3, date: Time.GetUtcNow().AddYears(-3));
+
+        await using (await HeldLock.TakeAsync(_postgres, $"SELECT FROM body WHERE id = {old[1].Id.Value} FOR UPDATE"))
+        {
+            await PackAsync();
+            Assert.Equal(2, (await TotalsAsync()).Bodies);
+        }
+
+        await PackAsync();
+        Assert.Equal(3, (await TotalsAsync()).Bodies);
+    }
+
+    [Fact]
     public async Task Packing_conflicts_with_no_lock_that_a_commit_takes()
     {
         await RestartAsync();
