@@ -45,7 +45,7 @@ internal sealed class RenewalStore(ISqlEngine engine, TimeProvider time)
     public Task<Renewal?> PrepareAsync(MailboxId mailbox, BodyId body, CancellationToken cancellationToken) =>
         engine.WriteAsync(session => PrepareAsync(session, mailbox, body), cancellationToken);
 
-    /// <summary>Lists the bodies of later messages with the same date and size. A restore may have added them.</summary>
+    /// <summary>Lists the bodies of later messages with the same date and size, as a restore adds them.</summary>
     public async Task<BodyId[]> ListAlikeAsync(ServedNotice notice, CancellationToken cancellationToken)
     {
         var message = notice.Message;

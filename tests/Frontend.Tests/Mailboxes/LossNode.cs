@@ -72,7 +72,7 @@ public abstract class LossNode(bool isCluster, bool keepsRemoved) : ManagedNode(
     public Task RenewAsync(int keptDays = 35) =>
         RunAsync(Service<MessageRenewal>().CreateJob(TimeSpan.FromDays(keptDays)));
 
-    /// <summary>Erases all removed messages, the users that are due, and unused bodies, as if their time were over.</summary>
+    /// <summary>Erases all removed messages and unused bodies at once, and the users that are due.</summary>
     public async Task SweepAsync()
     {
         await SqlAsync("UPDATE message SET removed = 1 WHERE removed IS NOT NULL");
