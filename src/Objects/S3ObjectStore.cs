@@ -56,7 +56,38 @@ internal sealed class S3ObjectStore : IObjectStore
         name == ObjectStores.MarkerName
             ? PutMarkerAsync(content, cancellationToken) : WriteAsync(name, content, cancellationToken);
 
-    public Task<long?> GetAsync(
+    /// <summary>An error for this object alone is its own fault, and no outage. Other objects stay readable.</summary>
+    public async Task<long?> GetAsync(
+        string name, long offset, long octets, Stream target, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await ReadAsync(name, offset, octets, target, cancellationToken).ConfigureAwait(false);
+        }
+        catch (ObjectStoreException failure) when (MayConcernOneObject(failure) && name != ObjectStores.MarkerName)
+        {
+            var marker = await ReadAsync(ObjectStores.MarkerName, 0, 1, new MemoryStream(), cancellationToken)
+                .ConfigureAwait(false);
+            if (marker is null)
+            {
+                throw;
+            }
+
+            var problem = $"The server does not return the object {name}: {failure.Message}";
+            throw new ObjectStoreException(ObjectFault.Damaged, problem, failure) { Place = name, IsRefusal = true };
+        }
+    }
+
+    /// <summary>
+    /// An archived object gives InvalidObjectState (S3 API reference, GetObject). A server that has lost an object's
+    /// data may answer 500, or break off after the header.
+    /// </summary>
+    private static bool MayConcernOneObject(ObjectStoreException failure) => failure.InnerException
+        is AmazonServiceException { ErrorCode: "InvalidObjectState" }
+        or AmazonServiceException { StatusCode: HttpStatusCode.InternalServerError }
+        or HttpIOException { HttpRequestError: HttpRequestError.ResponseEnded };
+
+    private Task<long?> ReadAsync(
         string name, long offset, long octets, Stream target, CancellationToken cancellationToken) => SendAsync<long?>(
         async stop =>
         {

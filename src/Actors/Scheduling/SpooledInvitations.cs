@@ -93,7 +93,7 @@ internal sealed partial class SpooledInvitations(
         {
             return await receiver().ApplyAsync(row);
         }
-        catch (StoreUnavailableException) when (row.Attempts >= AttemptsMax)
+        catch (StoreUnavailableException failure) when (row.Attempts >= AttemptsMax && !WaitsForObject(failure))
         {
             return new(SchedulingResult.Failed, "the calendar is unavailable");
         }
@@ -103,6 +103,10 @@ internal sealed partial class SpooledInvitations(
             return new(SchedulingResult.Failed, "internal error, see the log");
         }
     }
+
+    /// <summary>A fault of the object store must not cost the invitation before the loss is confirmed (I19).</summary>
+    private static bool WaitsForObject(StoreUnavailableException failure) =>
+        failure.InnerException is ObjectStoreException && !failure.IsBodyLost();
 
     /// <summary>Counts the outcome of a committed delivery, and adds it to the reason in the trace.</summary>
     public RowEnd Report(RowEnd end, InvitationOutcome? outcome)

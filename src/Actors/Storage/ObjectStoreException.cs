@@ -14,7 +14,7 @@ internal enum FaultState
     /// <summary>The object store has answered so, but its next answer may be right again.</summary>
     Suspected,
 
-    /// <summary>Checks have found the same fault for a minute or more, while the bucket was otherwise healthy.</summary>
+    /// <summary>Checks have found the same fault for a minute or more, with an otherwise healthy bucket.</summary>
     Lasting,
 
     /// <summary>The loss is confirmed, or the fault is in the database.</summary>
@@ -33,6 +33,9 @@ internal sealed class ObjectStoreException(ObjectFault fault, string message, Ex
     public string Place { get; init; } = "";
 
     public FaultState State { get; init; }
+
+    /// <summary>The server gave an error for an object that may be intact. Only an operator calls it lost.</summary>
+    public bool IsRefusal { get; init; }
 
     /// <summary>Describes a missing or damaged object, which is not lost until that is confirmed.</summary>
     public static ObjectStoreException OfObject(

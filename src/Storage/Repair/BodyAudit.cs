@@ -98,7 +98,7 @@ internal sealed class BodyAudit(BodyStorage storage, AuditOptions options, TimeP
         }
 
         Func<ISqlSession, long[], ValueTask<int>> forget =
-            options.IsQuick ? BodyFaults.ForgetMissingAsync : BodyFaults.ForgetAsync;
+            options.IsQuick ? BodyFaults.HastenAsync : BodyFaults.ForgetAsync;
         foreach (var some in intact.Chunk(BodiesPerStatement))
         {
             _ = await Engine.WriteBookkeepingAsync(session => forget(session, some), cancellationToken)

@@ -34,17 +34,17 @@ internal static class BodyFaults
 
     /// <summary>A fault of another place starts anew, unless the body's own object is lost anyway.</summary>
     private const string Record = """
-        INSERT INTO body_fault (body, place, is_missing, problem, since, checked, due, lost)
-        VALUES ($1, $2, $3, $4, $5, $5, $5, CASE WHEN $6 = 1 THEN $5 END)
-        ON CONFLICT (body) DO UPDATE SET place = $2, is_missing = $3, problem = $4, since = $5, checked = $5, due = $5,
+        INSERT INTO body_fault (body, place, problem, since, checked, due, lost)
+        VALUES ($1, $2, $3, $4, $4, $4, CASE WHEN $5 = 1 THEN $4 END)
+        ON CONFLICT (body) DO UPDATE SET place = $2, problem = $3, since = $4, checked = $4, due = $4,
             failed_for = 0, lost = EXCLUDED.lost
         WHERE body_fault.place <> $2 AND (body_fault.lost IS NULL
             OR NOT EXISTS (SELECT 1 FROM body b WHERE b.id = $1 AND b.object = body_fault.place))
         """;
 
     private const string RecordPack = """
-        INSERT INTO body_fault (body, place, is_missing, problem, since, checked, due)
-        SELECT p.body, k.name, $2, $3, $4, $4, $4 FROM pack k JOIN packed_body p ON p.pack = k.id WHERE k.id = $1
+        INSERT INTO body_fault (body, place, problem, since, checked, due)
+        SELECT p.body, k.name, $2, $3, $3, $3 FROM pack k JOIN packed_body p ON p.pack = k.id WHERE k.id = $1
         ORDER BY p.body
         ON CONFLICT DO NOTHING
         """;
@@ -88,7 +88,7 @@ internal static class BodyFaults
     {
         var isInDatabase = failure is { State: FaultState.Lost, Place: "" };
         var changed = await session.RunAsync(
-            Record, body, failure.Place, IsMissing(failure), failure.Message, now.ToUnixTimeMilliseconds(),
+            Record, body, failure.Place, failure.Message, now.ToUnixTimeMilliseconds(),
             isInDatabase ? 1L : 0L).ConfigureAwait(false);
         return changed > 0;
     }
@@ -96,7 +96,7 @@ internal static class BodyFaults
     /// <summary>Suspects all bodies of a pack, so that the next check looks at each of them.</summary>
     public static ValueTask<int> RecordPackAsync(
         ISqlSession session, long pack, ObjectStoreException failure, DateTimeOffset now) =>
-        session.RunAsync(RecordPack, pack, IsMissing(failure), failure.Message, now.ToUnixTimeMilliseconds());
+        session.RunAsync(RecordPack, pack, failure.Message, now.ToUnixTimeMilliseconds());
 
     /// <summary>Stores a check that did not find the body readable.</summary>
     public static ValueTask<int> ExtendAsync(
@@ -115,9 +115,9 @@ internal static class BodyFaults
     public static ValueTask<int> ForgetAsync(ISqlSession session, long[] bodies) =>
         session.RunAsync("DELETE FROM body_fault WHERE body = ANY ($1)", bodies);
 
-    /// <summary>Like <see cref="ForgetAsync"/>, for bodies whose objects are only known to exist.</summary>
-    public static ValueTask<int> ForgetMissingAsync(ISqlSession session, long[] bodies) => session.RunAsync(
-        "DELETE FROM body_fault WHERE body = ANY ($1) AND is_missing = 1 AND place <> ''", bodies);
+    /// <summary>Has the faults of these bodies checked at once. An object of the right size may still fail.</summary>
+    public static ValueTask<int> HastenAsync(ISqlSession session, long[] bodies) =>
+        session.RunAsync("UPDATE body_fault SET due = 0 WHERE body = ANY ($1)", bodies);
 
     public static async ValueTask<FaultTotals> CountAsync(ISqlSession session)
     {
@@ -125,8 +125,6 @@ internal static class BodyFaults
             Count, static row => new FaultTotals(row.Number(0), row.Number(1)), CountedMax).ConfigureAwait(false);
         return totals[0];
     }
-
-    private static long IsMissing(ObjectStoreException failure) => failure.Fault == ObjectFault.Missing ? 1 : 0;
 
     private static BodyFault Read(ISqlRow row) => new(
         row.Number(0), row.Text(1), row.Time(2), TimeSpan.FromMilliseconds(row.Number(3)), IsLost: !row.IsNull(4));

@@ -25,6 +25,7 @@ internal sealed class FaultChecker(ISqlEngine engine, FaultCheckDependencies use
 
     private const long FaultsPerBatch = 512;
     private const int RequestsPerBatch = 20;
+    private const int RepairsPerBatch = 100;
     private const long OctetsPerBatch = 16 << 20;
 
     /// <summary>A batch ends after this many requests without an answer, because each can take a timeout.</summary>
@@ -33,6 +34,7 @@ internal sealed class FaultChecker(ISqlEngine engine, FaultCheckDependencies use
     private static readonly TimeSpan BatchPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CheckDelayMin = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan CheckDelayMax = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan LostCheckDelayMax = TimeSpan.FromHours(6);
 
     /// <summary>One check counts for at most this long, so that a day always takes many of them.</summary>
     private static readonly TimeSpan CountedMax = TimeSpan.FromHours(1);
@@ -41,14 +43,16 @@ internal sealed class FaultChecker(ISqlEngine engine, FaultCheckDependencies use
     private (DateTimeOffset From, DateTimeOffset To) _healthy;
 
     /// <summary>Checks one batch of the faults that are due.</summary>
+    /// <exception cref="StoreUnavailableException">The bucket is not healthy, so another node may try.</exception>
     public async Task<JobStep> CheckBatchAsync(string position, CancellationToken cancellationToken)
     {
         var next = await engine.ReadAsync(BodyFaults.FindNextDueAsync, cancellationToken).ConfigureAwait(false);
-        if (next is null || !await IsHealthyAsync(cancellationToken).ConfigureAwait(false))
+        if (next is null)
         {
             return JobStep.Done;
         }
 
+        await RequireHealthAsync(cancellationToken).ConfigureAwait(false);
         var now = time.GetUtcNow();
         if (next > now)
         {
@@ -58,11 +62,7 @@ internal sealed class FaultChecker(ISqlEngine engine, FaultCheckDependencies use
         var results = await CheckDueAsync(now, cancellationToken).ConfigureAwait(false);
 
         // A bucket that has failed in the middle of the batch may have spoiled any of its answers.
-        if (!await IsHealthyAsync(cancellationToken).ConfigureAwait(false))
-        {
-            return JobStep.Done;
-        }
-
+        await RequireHealthAsync(cancellationToken).ConfigureAwait(false);
         var lost = await engine.WriteBookkeepingAsync(session => SaveAsync(session, results), cancellationToken)
             .ConfigureAwait(false);
         foreach (var (fault, failure) in lost)
@@ -73,18 +73,19 @@ internal sealed class FaultChecker(ISqlEngine engine, FaultCheckDependencies use
         return JobStep.More(pause: BatchPause);
     }
 
-    private async Task<bool> IsHealthyAsync(CancellationToken cancellationToken)
+    private async Task RequireHealthAsync(CancellationToken cancellationToken)
     {
         if (!await uses.IsBucketHealthy(cancellationToken).ConfigureAwait(false))
         {
             _healthy = default;
-            return false;
+            throw new StoreUnavailableException(
+                "Unreadable messages are not checked while the object store is unusable. Run \"mailcluster store "
+                + "status\".");
         }
 
         var now = time.GetUtcNow();
         var isUnbroken = now >= _healthy.To && now - _healthy.To <= UnwatchedMax;
         _healthy = (isUnbroken ? _healthy.From : now, now);
-        return true;
     }
 
     private async Task<List<CheckResult>> CheckDueAsync(DateTimeOffset now, CancellationToken cancellationToken)
@@ -94,6 +95,7 @@ internal sealed class FaultChecker(ISqlEngine engine, FaultCheckDependencies use
         var check = uses.NewCheck();
         List<CheckResult> results = [];
         HashSet<string> unanswered = [];
+        var repairs = 0;
         foreach (var fault in due)
         {
             var failure = await check.FindFaultAsync(fault.Body, cancellationToken).ConfigureAwait(false);
@@ -103,12 +105,17 @@ internal sealed class FaultChecker(ISqlEngine engine, FaultCheckDependencies use
             }
             else if (failure is { Place.Length: > 0 })
             {
+                repairs++;
                 failure = await RepairAsync(fault.Body, failure, cancellationToken).ConfigureAwait(false);
+                if (failure is { Fault: ObjectFault.Unavailable })
+                {
+                    repairs = RepairsPerBatch;
+                }
             }
 
             results.Add(new(fault, failure));
             var isFull = check.Requests >= RequestsPerBatch || check.Octets >= OctetsPerBatch;
-            if (isFull || unanswered.Count >= OutagesPerBatch)
+            if (isFull || repairs >= RepairsPerBatch || unanswered.Count >= OutagesPerBatch)
             {
                 break;
             }
@@ -167,9 +174,9 @@ internal sealed class FaultChecker(ISqlEngine engine, FaultCheckDependencies use
         }
 
         var failedFor = fault.FailedFor + (hasAnswered ? CountedSince(fault.Checked) : TimeSpan.Zero);
-        var delay = fault.IsLost || !hasAnswered ? CheckDelayMax : Clamp(failedFor, CheckDelayMin, CheckDelayMax);
+        var delay = Clamp(failedFor, CheckDelayMin, fault.IsLost ? LostCheckDelayMax : CheckDelayMax);
         _ = await BodyFaults.ExtendAsync(session, fault, failedFor, now, now + delay).ConfigureAwait(false);
-        if (fault.IsLost || !hasAnswered || fault.Place.Length == 0)
+        if (fault.IsLost || !hasAnswered || failure.IsRefusal || fault.Place.Length == 0)
         {
             return false;
         }
@@ -177,7 +184,7 @@ internal sealed class FaultChecker(ISqlEngine engine, FaultCheckDependencies use
         return await BodyFaults.ConfirmAsync(session, fault.Body, fault.Place, LostAfter, now).ConfigureAwait(false);
     }
 
-    /// <summary>A pack that is still missing has taken all its bodies with it, also those that nobody has read.</summary>
+    /// <summary>A pack that is still missing has taken all its bodies with it, also the unread ones.</summary>
     private static async ValueTask SuspectMissingPacksAsync(
         ISqlSession session, List<CheckResult> results, DateTimeOffset now)
     {

@@ -11,7 +11,7 @@ internal sealed class FaultJobs
 
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
 
-    /// <summary>A short fault of the bucket is often over by then, and a burst of failed reads shares one run.</summary>
+    /// <summary>A short fault is often over by then, and a burst of failed reads shares one run.</summary>
     private static readonly TimeSpan WakeDelay = TimeSpan.FromSeconds(5);
 
     private readonly BodyStorage _storage;

@@ -307,12 +307,19 @@ internal sealed class FaultRun : TimeProvider, IDisposable
         }
     }
 
-    private static async Task CheckAsync(FaultChecker checker)
+    private async Task CheckAsync(FaultChecker checker)
     {
-        var step = JobStep.More();
-        while (step.IsMore)
+        try
         {
-            step = await checker.CheckBatchAsync("", default);
+            var step = JobStep.More();
+            while (step.IsMore)
+            {
+                step = await checker.CheckBatchAsync("", default);
+            }
+        }
+        catch (StoreUnavailableException) when (_bucket.HidesMarker)
+        {
+            // The job would be run again.
         }
     }
 
@@ -348,7 +355,7 @@ internal sealed class FaultRun : TimeProvider, IDisposable
     {
         var (part, replacement) = _dropped switch
         {
-            DroppedRule.AFailedReadOnlySuspects => ("WHEN $6 = 1", "WHEN $6 >= 0"),
+            DroppedRule.AFailedReadOnlySuspects => ("WHEN $5 = 1", "WHEN $5 >= 0"),
             DroppedRule.AFaultMustLastADay => ("failed_for >= $4", "failed_for * 2 >= $4"),
             DroppedRule.ASuccessEndsTheFault => (
                 "DELETE FROM body_fault WHERE body", "UPDATE body_fault SET due = due + 3600000 WHERE body"),

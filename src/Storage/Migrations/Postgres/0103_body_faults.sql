@@ -4,7 +4,6 @@
 CREATE TABLE body_fault (
     body bigint PRIMARY KEY,
     place text COLLATE "C" NOT NULL,
-    is_missing bigint NOT NULL DEFAULT 1,
     problem text NOT NULL,
     since bigint NOT NULL,
     checked bigint NOT NULL,

@@ -4,7 +4,6 @@
 CREATE TABLE body_fault (
     body INTEGER PRIMARY KEY,
     place TEXT NOT NULL,
-    is_missing INTEGER NOT NULL DEFAULT 1,
     problem TEXT NOT NULL,
     since INTEGER NOT NULL,
     checked INTEGER NOT NULL,

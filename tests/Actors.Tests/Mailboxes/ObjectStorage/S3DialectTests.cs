@@ -44,6 +44,26 @@ public sealed class S3DialectTests : IDisposable
         Assert.Equal(isDeleted, await Record.ExceptionAsync(() => objects.DeleteAsync("a", Token)) is null);
     }
 
+    [Theory]
+    [InlineData(403, "InvalidObjectState", true, true)]
+    [InlineData(500, "InternalError", true, true)]
+    [InlineData(500, "InternalError", false, false)]
+    [InlineData(403, "AccessDenied", true, false)]
+    public async Task An_error_for_one_object_is_its_own_fault_while_the_owner_file_can_be_read(
+        int status, string code, bool hasMarker, bool isOwnFault)
+    {
+        using var objects = Open(request =>
+            hasMarker && request.Contains(ObjectStores.MarkerName, StringComparison.Ordinal)
+                ? (200, "{}")
+                : (status, Error(code)));
+
+        var failure = await Assert.ThrowsAsync<ObjectStoreException>(
+            () => objects.GetAsync("a", 0, 10, new MemoryStream(), Token));
+
+        Assert.Equal(isOwnFault ? ObjectFault.Damaged : ObjectFault.Unavailable, failure.Fault);
+        Assert.Equal(isOwnFault, failure.IsRefusal);
+    }
+
     [Fact]
     [Trait("Tier", "full")]
     public async Task The_owner_file_is_written_at_most_once_a_second_and_also_after_429()

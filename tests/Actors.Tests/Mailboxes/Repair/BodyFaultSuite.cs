@@ -39,7 +39,12 @@ public abstract class BodyFaultSuite(SealingEngine sealing) : PackedStoreSuite(s
         Assert.Equal(FaultState.Suspected, await StateAsync(mail[0]));
 
         var putMarkerBack = await TakeAwayAsync(ObjectStores.MarkerName);
-        await WatchAsync(TimeSpan.FromHours(25));
+        for (var minutes = 0; minutes < 25 * 60; minutes += 9)
+        {
+            await Assert.ThrowsAsync<StoreUnavailableException>(CheckAsync);
+            Time.Move(TimeSpan.FromMinutes(9));
+        }
+
         await putMarkerBack();
         for (var day = 0; day < 30; day++)
         {
@@ -80,6 +85,7 @@ public abstract class BodyFaultSuite(SealingEngine sealing) : PackedStoreSuite(s
 
         await putBack();
         Assert.Empty(await AuditAsync(Full with { IsQuick = true }));
+        await CheckAsync();
         Assert.Equal(new(0, 0), await Storage.Faults.CountAsync(Token));
     }
 
@@ -108,6 +114,7 @@ public abstract class BodyFaultSuite(SealingEngine sealing) : PackedStoreSuite(s
 
         await Objects.PutAsync(name, new MemoryStream([.. whole[..^1], (byte)~whole[^1]]), Token);
         Assert.Empty(await AuditAsync(Full with { IsQuick = true }));
+        await CheckAsync();
         Assert.Equal(FaultState.Lost, await StateAsync(mail[^1]));
     }
 
