@@ -28,7 +28,7 @@ public sealed partial class MailboxRuleTests
 
         // These change how mail is stored or indexed, but not the mail.
         "text-index", "text-index-purge", "body-move", "vacuum", "counter-merge", "autovacuum-settings",
-        "cache-expiry", "mail-packing", "pack-rewriting", "object-spares",
+        "cache-expiry", "mail-packing", "pack-rewriting", "object-spares", "body-fault-check", "object-audit",
 
         // These only read mailboxes.
         "junk-kept-mail", "junk-lesson-review", "jmap-push",

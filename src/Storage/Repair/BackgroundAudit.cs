@@ -11,8 +11,7 @@ namespace MailCluster.Storage.Repair;
 /// </summary>
 internal sealed class BackgroundAudit(BodyStorage storage, ObjectStoreOptions options, TimeProvider time)
 {
-    public const string JobName = "object-audit";
-    public const long RequestsPerSecond = 20;
+    private const long RequestsPerSecond = 20;
 
     private const string Ended = "ended:";
 
@@ -20,7 +19,8 @@ internal sealed class BackgroundAudit(BodyStorage storage, ObjectStoreOptions op
         storage, new(IsQuick: options.AuditRate == 0, options.AuditRate) { RequestsPerSecond = RequestsPerSecond },
         time);
 
-    public Job CreateJob() => new(JobName, JobScope.Cluster, Job.IdleInterval, AuditBatchAsync) { CanWait = true };
+    public Job CreateJob() =>
+        new("object-audit", JobScope.Cluster, Job.IdleInterval, AuditBatchAsync) { CanWait = true };
 
     private static DateTimeOffset? EndOf(string position)
     {

@@ -7,8 +7,6 @@ namespace MailCluster.Storage.Repair;
 /// <summary>Connects the checks of unreadable bodies to a node's bucket, jobs and metrics.</summary>
 internal sealed class FaultJobs
 {
-    public const string CheckJobName = "body-fault-check";
-
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
 
     /// <summary>A short fault is often over by then, and a burst of failed reads shares one run.</summary>
@@ -25,7 +23,7 @@ internal sealed class FaultJobs
         _time = time;
         Uses = new(NewCheck, IsBucketHealthyAsync, TryRepairAsync);
         var checker = new FaultChecker(storage.Bodies.Rows.Engine, Uses, time, storage.Log);
-        _check = new(CheckJobName, JobScope.Cluster, Interval, checker.CheckBatchAsync) { WakeDelay = WakeDelay };
+        _check = new("body-fault-check", JobScope.Cluster, Interval, checker.CheckBatchAsync) { WakeDelay = WakeDelay };
         _count = new("body-fault-count", JobScope.Node, Interval, CountAsync) { WakeDelay = TimeSpan.FromSeconds(1) };
     }
 

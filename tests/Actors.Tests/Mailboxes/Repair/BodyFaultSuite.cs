@@ -211,7 +211,7 @@ public abstract class BodyFaultSuite(SealingEngine sealing) : PackedStoreSuite(s
     }
 
     private Task<string> CheckAsync() =>
-        FinishAsync(Storage.Faults.CreateJobs().Single(static job => job.Name == FaultJobs.CheckJobName), "");
+        FinishAsync(Storage.Faults.CreateJobs().Single(static job => job.Name == "body-fault-check"), "");
 
     /// <summary>Lets time pass while the job runs just often enough for it to count.</summary>
     private async Task WatchAsync(TimeSpan duration)
