@@ -14,6 +14,9 @@ internal sealed record DamagedBody(long Body, string Problem)
     public bool IsRepaired { get; set; }
 }
 
+/// <summary>A message that is only kept because a client has deleted its notice (decision 102).</summary>
+internal sealed record DeletedNotice(int Folder, long Body, long Date, uint Octets);
+
 /// <summary>
 /// Finds the unreadable bodies for one restore, and repairs them in place (decision 101). It takes their content from
 /// earlier packs, from a copy of the bucket, or from the backup.
@@ -31,6 +34,12 @@ internal sealed class RestoreRepair(BodyStorage storage, IObjectStore? copy, boo
         WHERE own.id = ANY ($1) AND (b.chunks < 0 OR f.body IS NOT NULL)
         """;
 
+    private const string ListDeleted = """
+        SELECT folder, body, internal_date, octets FROM served_notice n
+        WHERE mailbox = $1 AND NOT EXISTS (SELECT 1 FROM message m WHERE m.body = n.body AND m.mailbox = n.mailbox)
+        ORDER BY number
+        """;
+
     private readonly FrameSearch _search = new(
         storage.Bodies.Rows.Engine, [.. new[] { storage.Bucket?.Objects, copy }.OfType<IObjectStore>()], storage.Keys);
 
@@ -38,6 +47,19 @@ internal sealed class RestoreRepair(BodyStorage storage, IObjectStore? copy, boo
 
     /// <summary>Using it switches the node's reads, so a store without sealed bodies must not.</summary>
     private FrameReader Frames => storage.Bodies.Reader.Frames;
+
+    /// <summary>Lists the messages that return once their body is repaired, so a restore must not add them.</summary>
+    public async Task<IEnumerable<DeletedNotice>> ListDeletedAsync(long mailbox, CancellationToken cancellationToken)
+    {
+        var notices = await Rows.Engine.ReadAsync(
+            session => session.ListAsync(ListDeleted, Read, mailbox), cancellationToken).ConfigureAwait(false);
+
+        // A notice that was read in INBOX and again in Trash returns once.
+        return notices.DistinctBy(static notice => notice.Body);
+
+        static DeletedNotice Read(ISqlRow row) =>
+            new((int)row.Number(0), row.Number(1), row.Number(2), (uint)row.Number(3));
+    }
 
     /// <summary>Reads the bodies where they are stored, and repairs those that have another place.</summary>
     /// <returns>The bodies that could not be read, under the ids that were passed.</returns>

@@ -2,6 +2,7 @@ using MailCluster.Actors;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Mailboxes.Repair;
 using MailCluster.Admin.Migration.MailUploads;
 using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
@@ -14,8 +15,8 @@ namespace MailCluster.Admin.Maintenance.Restores;
 /// <summary>What the mailboxes of one restore have in common.</summary>
 /// <param name="HeadOctets">The bytes of a message that may travel to another node with its request.</param>
 internal sealed record MailRestoreDependencies(
-    IMailStore Store, OpenFolders Folders, RestoreRepair Repair, BackupStart Start, BackupLineage Lineage,
-    int HeadOctets, bool IsDryRun);
+    IMailStore Store, OpenFolders Folders, RestoreRepair Repair, MessageRenewal Renewal, BackupStart Start,
+    BackupLineage Lineage, int HeadOctets, bool IsDryRun);
 
 /// <summary>What has become of a saved message.</summary>
 /// <param name="IsRestored">The mailbox lacked it, and has it again.</param>
@@ -56,14 +57,7 @@ internal sealed class MailboxRestore(MailboxId mailbox, MailRestoreDependencies 
         MapFolders(user.Folders, existing, isSame);
         _folderNames = existing.Folders.ToDictionary(static row => row.Id, static row => row.Name);
         _twins = [.. user.Twins ?? []];
-        foreach (var row in existing.Folders)
-        {
-            if (await restore.Store.Folders.LoadAsync(mailbox, row.Id, cancellationToken) is { } view)
-            {
-                _present.Add(view);
-            }
-        }
-
+        await ListPresentAsync(existing, cancellationToken);
         var included = existing.Folders.Where(row => restore.Start.Includes(row.Name)).Select(static row => row.Id)
             .Concat(wanted.Select(folder => TargetFolderOf(folder.Id))).ToHashSet();
         await CheckAsync(
@@ -104,6 +98,11 @@ internal sealed class MailboxRestore(MailboxId mailbox, MailRestoreDependencies 
         }
     }
 
+    /// <summary>Gives new UIDs to the repaired messages for which clients have received a notice.</summary>
+    /// <returns>Their number, including those whose notice had been deleted.</returns>
+    public Task<int> RenewAsync(CancellationToken cancellationToken) =>
+        restore.IsDryRun ? Task.FromResult(0) : restore.Renewal.RenewAsync(mailbox, cancellationToken);
+
     public string? NameOf(FolderId folder) => _folderNames.GetValueOrDefault(folder);
 
     private static ILookup<string, FolderRow> Names(MailboxFolders existing) =>
@@ -142,6 +141,27 @@ internal sealed class MailboxRestore(MailboxId mailbox, MailRestoreDependencies 
                     .Select(static folder => new RequestedFolder(folder.Name, folder.SpecialUse, folder.IsSubscribed)),
             ];
             return missing.Length == 0 ? new([], [], []) : FolderPlan.ForImport(now, missing, merges: true);
+        }
+    }
+
+    private async Task ListPresentAsync(MailboxFolders existing, CancellationToken cancellationToken)
+    {
+        if (!restore.IsDryRun)
+        {
+            await restore.Renewal.HoldAsync(mailbox, cancellationToken);
+        }
+
+        foreach (var row in existing.Folders)
+        {
+            if (await restore.Store.Folders.LoadAsync(mailbox, row.Id, cancellationToken) is { } view)
+            {
+                _present.Add(view);
+            }
+        }
+
+        foreach (var notice in await restore.Repair.ListDeletedAsync(mailbox.Value, cancellationToken))
+        {
+            _present.Add(new PresentMessage(new(notice.Folder), uid: 0, notice.Body, notice.Date, notice.Octets));
         }
     }
 

@@ -326,6 +326,11 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
                 terminal.Line(Invariant($"{view.Repaired:N0} unreadable messages {were} repaired."));
             }
 
+            if (view.Renewed > 0)
+            {
+                terminal.Line(Invariant($"{view.Renewed:N0} messages got a new UID, so clients replace their notice."));
+            }
+
             if (view.RestoredItems > 0)
             {
                 terminal.Line(Invariant($"{view.RestoredItems:N0} events, tasks and contacts {were} restored."));

@@ -2,6 +2,7 @@ using System.Text.Json;
 using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Mailboxes.Folders;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Mailboxes.Repair;
 using MailCluster.Admin.Migration.Exports;
 using MailCluster.Admin.Operations;
 using MailCluster.Intake;
@@ -22,7 +23,7 @@ internal sealed partial class RestoreJobs(
     RestoreJobStore jobs, ISqlEngine engine, IMailStore store, OpenFolders folders, DeliveryOptions delivery,
     CollectionRestore collections, IResourceShortage resources, IHostApplicationLifetime lifetime, TimeProvider time,
     SecretProtector secrets, TerminationStore terminations, BodyStorage bodies, BackupSources sources,
-    ILogger<RestoreJobs> log)
+    MessageRenewal renewal, ILogger<RestoreJobs> log)
 {
     private const string Stopped = "The node that ran the restore has stopped, or the upload was broken off.";
 
@@ -99,7 +100,8 @@ internal sealed partial class RestoreJobs(
 
         var copy = usesBucketCopy ? sources.OpenBucketCopy() : null;
         var mail = new MailRestoreDependencies(
-            store, folders, new(bodies, copy, isDryRun, time), start, lineage, delivery.ImportedHeadMax, isDryRun);
+            store, folders, new(bodies, copy, isDryRun, time), renewal, start, lineage, delivery.ImportedHeadMax,
+            isDryRun);
         return new RestoreRun(
             caller, start, directory, mail, collections, view with { Id = id.Value, DryRun = isDryRun }, revives, copy);
     }

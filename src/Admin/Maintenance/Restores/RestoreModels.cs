@@ -52,6 +52,9 @@ internal sealed record RestoreView(
     [Description("The messages of the mailboxes that were unreadable and have been repaired")]
     public long Repaired { get; init; }
 
+    [Description("The readable messages that got a new UID, because a client had received a notice in their place")]
+    public long Renewed { get; init; }
+
     [Description("The messages of the mailboxes that stay unreadable; see the problems")]
     public long Unreadable { get; init; }
 

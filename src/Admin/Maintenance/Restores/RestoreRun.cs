@@ -57,7 +57,7 @@ internal sealed class RestoreRun(
             });
         }
 
-        FinishMailbox();
+        await FinishMailboxAsync(cancellationToken);
         using var audit = caller.Audit("share.restore", _tenant, start.Tenant.Name).Set("restore", null, _view.Id);
         (await directory.FinishAsync(cancellationToken)).ForEach(WarnOf);
     }
@@ -83,7 +83,7 @@ internal sealed class RestoreRun(
 
     private async Task BeginDomainAsync(SavedDomain domain, CancellationToken cancellationToken)
     {
-        FinishMailbox();
+        await FinishMailboxAsync(cancellationToken);
         _savedDomain = domain;
         _domain = null;
         _aliases.Clear();
@@ -117,7 +117,7 @@ internal sealed class RestoreRun(
 
     private async Task BeginUserAsync(SavedUser saved, CancellationToken cancellationToken)
     {
-        FinishMailbox();
+        await FinishMailboxAsync(cancellationToken);
         var address = $"{saved.LocalPart}@{_savedDomain!.Name}";
         var placed = await directory.FindSameAsync(saved, cancellationToken) switch
         {
@@ -205,7 +205,7 @@ internal sealed class RestoreRun(
     }
 
     /// <summary>Only now is it known which of the mailbox's messages stay unreadable.</summary>
-    private void FinishMailbox()
+    private async Task FinishMailboxAsync(CancellationToken cancellationToken)
     {
         if (_mailbox is not { } mailbox)
         {
@@ -220,6 +220,9 @@ internal sealed class RestoreRun(
             _view = _view with { Unreadable = _view.Unreadable + 1 };
             Report(UnreadableText.OfPresent(_user.Record.Address, mailbox.NameOf(message.Folder), message));
         }
+
+        var renewed = await mailbox.RenewAsync(cancellationToken);
+        _view = _view with { Renewed = _view.Renewed + renewed };
     }
 
     private async Task RestoreAsync(SavedCollection saved, CancellationToken cancellationToken)

@@ -1,5 +1,7 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tests.Mailboxes.ObjectStorage;
+using MailCluster.Storage.Backups;
+using MailCluster.Storage.History;
 using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Repair;
 using MailCluster.Storage.Stores;
@@ -70,6 +72,69 @@ public abstract class RepairSuite(SealingEngine sealing) : PackedStoreSuite(seal
 
         Assert.False(await TryRepairAsync(mail));
         Assert.Equal(present, await PlaceAsync(mail));
+    }
+
+    [Theory]
+    [InlineData(3000)]
+    [InlineData(300_000)]
+    public async Task A_body_without_any_place_takes_the_content_of_a_backup_unless_that_breaks_off(int octets)
+    {
+        await RestartAsync();
+        var mail = (await DeliverAsync(1, octets))[0];
+        await AgeAndPackAsync();
+        foreach (var stored in await ListAsync())
+        {
+            await Objects.DeleteAsync(stored.Name, Token);
+        }
+
+        await Assert.ThrowsAsync<InvalidDataException>(() => TryBackupAsync(mail, mail.Octets[..^1]));
+        Assert.NotNull(await PlaceAsync(mail));
+
+        Assert.True(await TryBackupAsync(mail, mail.Octets));
+        await RestartAsync();
+        await AssertReadsAsync(mail);
+        Assert.Equal(0, (await TotalsAsync()).Packs);
+    }
+
+    [Fact]
+    public async Task Content_that_begins_otherwise_than_the_readable_part_is_refused()
+    {
+        await RestartAsync();
+        var mail = (await DeliverAsync(1, 300_000))[0];
+        await Objects.DeleteAsync(Assert.Single(await ListAsync()).Name, Token);
+
+        Assert.False(await TryBackupAsync(mail, Text(77, mail.Octets.Length)));
+    }
+
+    [Fact]
+    public async Task A_plain_body_gets_its_missing_chunks_from_a_backup()
+    {
+        await Sealing.ConfigureAsync(Store, Time, Sealing.Options with { ReadOnly = true }, sealsAll: false);
+        var mail = (await DeliverAsync(1, 300_000))[0];
+        await WriteAsync(static session => session.RunAsync("DELETE FROM body_chunk"));
+        Assert.Equal(ObjectFault.Missing, await FaultAsync(mail));
+
+        Assert.True(await TryBackupAsync(mail, mail.Octets));
+
+        await AssertReadsAsync(mail);
+        Assert.Empty(await Engine.QueryAsync("SELECT body FROM body_fault"));
+    }
+
+    [Fact]
+    public async Task A_backup_shares_no_body_id_that_was_issued_after_a_later_restore_or_by_another_store()
+    {
+        var first = Assert.Single(await Engine.QueryAsync("SELECT id FROM history"));
+        var accepted = AcceptedRestore.At(Time.GetUtcNow(), null);
+        await WriteAsync(session => session.RunAsync(
+            "INSERT INTO history (number, id) SELECT max(number) + 1, $1 FROM history", accepted.History));
+
+        Assert.Equal(accepted.BlockId, await SameBelowAsync(first));
+        Assert.Equal(long.MaxValue, await SameBelowAsync(accepted.History));
+        Assert.Equal(0, await SameBelowAsync("other"));
+
+        async Task<long> SameBelowAsync(string history) =>
+            (await Storage.Bodies.Rows.Engine.ReadAsync(session => BackupLineage.ReadAsync(session, history), Token))
+            .SameBelow;
     }
 
     [Fact]
@@ -156,6 +221,15 @@ public abstract class RepairSuite(SealingEngine sealing) : PackedStoreSuite(seal
         await Storage.CheckAsync(Token);
 
         Assert.False(await IsOutdatedAsync());
+    }
+
+    private async Task<bool> TryBackupAsync(Mail mail, byte[] content)
+    {
+        var repair = new RestoreRepair(Storage, copy: null, isDryRun: false, Time);
+        var damaged = Assert.Single(await repair.CheckAsync([mail.Id.Value], Token)).Value;
+        var saved = new SavedMessage(0, (uint)mail.Octets.Length, 0, default, default, [], []);
+        await repair.TryBackupAsync(damaged, saved, new MemoryStream(content), Token);
+        return damaged.IsRepaired;
     }
 
     private async Task<bool> IsOutdatedAsync() => (await Storage.ReadAgeAsync(Token)).Outdated is not null;

@@ -167,6 +167,46 @@ public sealed class RestoreRepairTests : IDisposable
         PackedMail.AssertHas(Node, 1, mail[1], mail[2], mail[0]);
     }
 
+    [Fact]
+    public void Only_messages_whose_notice_was_served_get_new_ids_and_a_deleted_one_returns_once()
+    {
+        string[] mail = [PackedMail.Small("deleted"), PackedMail.Small("read"), PackedMail.Small("untouched")];
+        BackUpAndPack(isSealed: true, mail.Length, () => Array.ForEach(mail, message => _host.Deliver(message, 1)));
+        string[] ids = UniqueIds(1);
+        LoseObjects();
+        AdminCommand.Try(Node, "store", "audit", "--confirm-losses");
+        using (Dialogue pop3 = _host.OpenMaildrop(1))
+        {
+            foreach (string command in (string[])["RETR 1", "RETR 2"])
+            {
+                pop3.Ask(command, "+OK");
+                Assert.Contains("Subject: This message is lost", ReadLines(pop3));
+            }
+
+            pop3.Ask("DELE 1", "+OK");
+            pop3.Ask("QUIT", "+OK");
+        }
+
+        JsonElement result = Restore(1, exitCode: 0);
+
+        Assert.Equal((1, 3, 0), Counts(result));
+        Assert.Equal(2, result.GetProperty("renewed").GetInt64());
+        Assert.Equal((0, 0, 0), Counts(Restore(1, exitCode: 0)));
+        Assert.Equal([ids[2]], UniqueIds(1).Intersect(ids));
+        PackedMail.AssertHas(Node, 1, mail[2], mail[0], mail[1]);
+    }
+
+    private static List<string> ReadLines(Dialogue pop3)
+    {
+        List<string> lines = [];
+        while (pop3.ReadLine() is not "." and var line)
+        {
+            lines.Add(line);
+        }
+
+        return lines;
+    }
+
     private static (long Restored, long Repaired, long Unreadable) Counts(JsonElement result) => (
         result.GetProperty("restored").GetInt64(), result.GetProperty("repaired").GetInt64(),
         result.GetProperty("unreadable").GetInt64());
@@ -205,14 +245,9 @@ public sealed class RestoreRepairTests : IDisposable
     {
         using Dialogue pop3 = _host.OpenMaildrop(user);
         pop3.Ask("UIDL", "+OK");
-        List<string> ids = [];
-        while (pop3.ReadLine() is not "." and var line)
-        {
-            ids.Add(line.Split(' ')[1]);
-        }
-
+        string[] ids = [.. ReadLines(pop3).Select(line => line.Split(' ')[1])];
         pop3.Ask("QUIT", "+OK");
-        return [.. ids];
+        return ids;
     }
 
     private void CopyBucket() => Tool.Run("cp", "-r", _host.Folder, _copy);
