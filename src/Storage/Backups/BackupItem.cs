@@ -9,9 +9,10 @@ namespace MailCluster.Storage.Backups;
 /// One step of a restore. Exactly one member is set. The order is: the start; then each domain, followed by its users
 /// and its aliases; and after each user, that user's collections and messages. Ids are those of the backup.
 /// </summary>
+/// <param name="Newer">Wraps an uploaded item that 0.9.0 would misread. It refuses the wrapper as empty.</param>
 internal sealed record BackupItem(
     BackupStart? Start = null, SavedDomain? Domain = null, SavedUser? User = null, SavedMessage? Message = null,
-    SavedAlias[]? Aliases = null, SavedCollection? Collection = null);
+    SavedAlias[]? Aliases = null, SavedCollection? Collection = null, BackupItem? Newer = null);
 
 /// <param name="Content">The bytes of a message. It need not be read, and is valid until the next entry.</param>
 internal readonly record struct BackupEntry(BackupItem Item, Stream? Content = null);
@@ -80,6 +81,9 @@ internal sealed record SavedMessage(
 
     /// <summary>The id of the message's own body. It is 0 if the command line is of release 0.9.0.</summary>
     public long Body { get; init; }
+
+    /// <summary>The folders with another body of this date and size. Only a restore of one folder sets it.</summary>
+    public int[]? TwinsIn { get; init; }
 
     /// <summary>Why the backup cannot supply the content. The entry then has none.</summary>
     public string? Problem { get; init; }

@@ -28,6 +28,12 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
         LIMIT 1000000
         """;
 
+    private const string ListTwinFolders = """
+        SELECT DISTINCT internal_date, octets, folder FROM message WHERE mailbox = $1 AND (internal_date, octets) IN (
+            SELECT internal_date, octets FROM message WHERE mailbox = $1
+            GROUP BY internal_date, octets HAVING min(body) <> max(body) AND min(folder) <> max(folder))
+        """;
+
     /// <summary>A smaller body is not worth the query that looks for missing chunks.</summary>
     private const long CheckedFrom = 16 * 1024;
 
@@ -56,6 +62,8 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
 
         var wanted = whole.Folders.Where(folder => start.Includes(folder.Name)).Select(static folder => folder.Id)
             .ToHashSet();
+        var twins = start.Folder is null ? null : await backup.ReadAsync(
+            session => ListTwinFoldersAsync(session, user.Id), cancellationToken).ConfigureAwait(false);
 
         // Within a folder, numbers ascend with the UIDs.
         var list = "SELECT number, body, folder, octets, internal_date, traits, flags, "
@@ -76,7 +84,8 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
                     session => FindSourceAsync(session, own, listed), cancellationToken).ConfigureAwait(false);
                 var seal = !hasSealed ? null : await backup.ReadAsync(
                     session => SavedSeal.FindAsync(session, schema, body), cancellationToken).ConfigureAwait(false);
-                var saved = message with { Seal = seal, Body = own };
+                var twinsIn = twins?[(message.Date, message.Octets)].ToArray();
+                var saved = message with { Seal = seal, Body = own, TwinsIn = twinsIn };
                 if (!await IsCompleteAsync(body, saved, cancellationToken).ConfigureAwait(false))
                 {
                     saved = saved with { Problem = "The backup lacks a part of its body." };
@@ -96,6 +105,15 @@ internal sealed class BackupMailboxes(StoreInspection backup, BackupSchema schem
                     .Select(keywords.GetValueOrDefault).OfType<string>(),
             ],
             [.. copies[row.Number(1)]]));
+    }
+
+    private static async ValueTask<ILookup<(long Date, long Octets), int>> ListTwinFoldersAsync(
+        ISqlSession session, long mailbox)
+    {
+        var rows = await session.ListAsync(
+            ListTwinFolders, static row => (Key: (row.Number(0), row.Number(1)), Folder: (int)row.Number(2)), mailbox)
+            .ConfigureAwait(false);
+        return rows.ToLookup(static row => row.Key, static row => row.Folder);
     }
 
     /// <summary>Returns the shared body of a local copy, and the message with the copy's own head.</summary>

@@ -37,7 +37,9 @@ internal sealed class RenewalStore(ISqlEngine engine, TimeProvider time)
 
     private const string ListAlike = """
         SELECT body FROM message
-        WHERE mailbox = $1 AND number > $2 AND internal_date = $3 AND octets = $4 AND body <> $5 LIMIT $6
+        WHERE mailbox = $1 AND number > $2 AND internal_date = $3 AND octets = $4 AND body <> $5
+            AND (folder = $7 OR folder IN (SELECT f.id FROM folder f WHERE f.mailbox = $1 AND f.name = $8))
+        LIMIT $6
         """;
 
     /// <summary>Lets the records of a body follow their messages, and returns the work in one mailbox.</summary>
@@ -45,14 +47,18 @@ internal sealed class RenewalStore(ISqlEngine engine, TimeProvider time)
     public Task<Renewal?> PrepareAsync(MailboxId mailbox, BodyId body, CancellationToken cancellationToken) =>
         engine.WriteAsync(session => PrepareAsync(session, mailbox, body), cancellationToken);
 
-    /// <summary>Lists the bodies of later messages with the same date and size, as a restore adds them.</summary>
+    /// <summary>
+    /// Lists the bodies of later messages with the same date and size in the notice's folder. A restore may have added
+    /// them, and may have created that folder again.
+    /// </summary>
     public async Task<BodyId[]> ListAlikeAsync(ServedNotice notice, CancellationToken cancellationToken)
     {
         var message = notice.Message;
         var bodies = await engine.ReadAsync(
             session => session.NumbersAsync(
                 ListAlike, notice.Mailbox.Value, notice.Newest.Value, message.Received.ToUnixTimeMilliseconds(),
-                (long)message.Octets, message.Body.Value, AlikeMax),
+                (long)message.Octets, message.Body.Value, AlikeMax, (long)message.FolderId.Value,
+                message.Folder?.Name ?? ""),
             cancellationToken).ConfigureAwait(false);
         return [.. bodies.Select(static body => new BodyId(body))];
     }

@@ -12,6 +12,9 @@ internal sealed record DamagedBody(long Body, string Problem)
 {
     /// <summary>In a dry run, it is true if the body would be repaired.</summary>
     public bool IsRepaired { get; set; }
+
+    /// <summary>False while the fault may still pass.</summary>
+    public bool IsLost { get; init; }
 }
 
 /// <summary>A message that is only kept because a client has deleted its notice (decision 102).</summary>
@@ -28,7 +31,7 @@ internal sealed class RestoreRepair(BodyStorage storage, IObjectStore? copy, boo
     private const int BodiesPerQuery = 256;
 
     private const string ListCandidates = """
-        SELECT own.id, b.id, coalesce(p.pack, 0), f.body FROM body own
+        SELECT own.id, b.id, coalesce(p.pack, 0), f.body, f.lost FROM body own
         LEFT JOIN body_tail t ON t.body = own.id JOIN body b ON b.id = coalesce(t.source, own.id)
         LEFT JOIN packed_body p ON p.body = b.id LEFT JOIN body_fault f ON f.body = b.id
         WHERE own.id = ANY ($1) AND (b.chunks < 0 OR f.body IS NOT NULL)
@@ -42,6 +45,9 @@ internal sealed class RestoreRepair(BodyStorage storage, IObjectStore? copy, boo
 
     private readonly FrameSearch _search = new(
         storage.Bodies.Rows.Engine, [.. new[] { storage.Bucket?.Objects, copy }.OfType<IObjectStore>()], storage.Keys);
+
+    /// <summary>It keeps the last pack between calls, because moved messages are checked one by one.</summary>
+    private BodyCheck? _check;
 
     private BodyRows Rows => storage.Bodies.Rows;
 
@@ -73,14 +79,13 @@ internal sealed class RestoreRepair(BodyStorage storage, IObjectStore? copy, boo
         }
 
         Dictionary<long, DamagedBody> damaged = [];
-        BodyCheck? check = null;
 
         // In this order, each pack is downloaded once.
         var sources = candidates.OrderBy(static each => each.Pack).GroupBy(static each => each.Source);
         foreach (var source in sources)
         {
-            check ??= new(Rows, Frames, storage.Keys);
-            if (await check.FindFaultAsync(source.Key, cancellationToken).ConfigureAwait(false) is not { } fault)
+            _check ??= new(Rows, Frames, storage.Keys);
+            if (await _check.FindFaultAsync(source.Key, cancellationToken).ConfigureAwait(false) is not { } fault)
             {
                 await ForgetAsync(source.First(), cancellationToken).ConfigureAwait(false);
                 continue;
@@ -88,7 +93,8 @@ internal sealed class RestoreRepair(BodyStorage storage, IObjectStore? copy, boo
 
             ThrowUnlessUnreadable(fault);
             var isRepaired = await TryPlacesAsync(source.Key, cancellationToken).ConfigureAwait(false);
-            var found = new DamagedBody(source.Key, fault.Message) { IsRepaired = isRepaired };
+            var isLost = source.First().IsLost || fault.State == FaultState.Lost;
+            var found = new DamagedBody(source.Key, fault.Message) { IsRepaired = isRepaired, IsLost = isLost };
             foreach (var candidate in source)
             {
                 damaged[candidate.Body] = found;
@@ -167,7 +173,8 @@ internal sealed class RestoreRepair(BodyStorage storage, IObjectStore? copy, boo
         return await Rows.Engine.ReadByIndexAsync(
             session => session.ListAsync(ListCandidates, Read, bodies), cancellationToken).ConfigureAwait(false);
 
-        static Candidate Read(ISqlRow row) => new(row.Number(0), row.Number(1), row.Number(2), !row.IsNull(3));
+        static Candidate Read(ISqlRow row) =>
+            new(row.Number(0), row.Number(1), row.Number(2), !row.IsNull(3), !row.IsNull(4));
     }
 
     /// <summary>The operator may have put the object back since its fault was recorded.</summary>
@@ -280,5 +287,5 @@ internal sealed class RestoreRepair(BodyStorage storage, IObjectStore? copy, boo
 
     /// <param name="Source">The body that holds the bytes.</param>
     /// <param name="Pack">The id of its pack, or 0.</param>
-    private readonly record struct Candidate(long Body, long Source, long Pack, bool HasFault);
+    private readonly record struct Candidate(long Body, long Source, long Pack, bool HasFault, bool IsLost);
 }

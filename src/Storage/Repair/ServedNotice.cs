@@ -24,6 +24,13 @@ internal sealed record ServedNotice(
         var isFromHere = place.Mailbox == Mailbox || OtherMailboxes?.Contains(place.Mailbox) == false;
         return isFromHere && place.Number.Value > Newest.Value;
     }
+
+    /// <summary>
+    /// Returns whether this message lives on in another. If other mailboxes had the body, a copy elsewhere may be
+    /// theirs, and a double is better than a loss.
+    /// </summary>
+    public bool LivesOnIn(MessagePlace place) =>
+        IsOriginOf(place) && (place.Mailbox == Mailbox || OtherMailboxes is []);
 }
 
 /// <summary>Says what has become of the messages of one body since their notices were served.</summary>
@@ -46,7 +53,7 @@ internal sealed record NoticeFates(List<MessagePlace> Copies, List<ServedNotice>
             // A notice that was read in INBOX and again in Trash returns once, to INBOX.
             var returnsEarlier = returning.Exists(
                 earlier => earlier.Mailbox == notice.Mailbox && earlier.IsOriginOf(notice.Place));
-            if (notice.Message.IsRestored || returnsEarlier || present.Any(notice.IsOriginOf))
+            if (notice.Message.IsRestored || returnsEarlier || present.Any(notice.LivesOnIn))
             {
                 superseded.Add(notice);
             }

@@ -4,6 +4,7 @@ using MailCluster.Storage.ColdMail;
 using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Stores.Accounts;
 using MailCluster.Storage.Stores.Diagnosis;
+using MailCluster.Storage.Upgrades;
 
 namespace MailCluster.Storage.Sweeps;
 
@@ -22,6 +23,8 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
         + "AND NOT EXISTS (SELECT 1 FROM spool s WHERE s.body = b.id) "
         + "AND NOT EXISTS (SELECT 1 FROM served_notice n WHERE n.body = b.id) "
         + "AND NOT EXISTS (SELECT 1 FROM body_tail t WHERE t.source = b.id)";
+
+    private const string WithNotice = "SELECT DISTINCT body FROM served_notice WHERE body = ANY ($1)";
 
     // It returns the id of a packed body, and NULL for any other. A host without packs thus needs no further statement.
     private const string DeleteBodies =
@@ -92,7 +95,8 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
         // Referenced bodies are unmarked, and are marked again when they lose a reference. Missing bodies are unmarked
         // too. Bodies that were locked, or that need more transactions, stay marked.
         var skipped = await session.NumbersAsync(Existing, due.Except(locked).ToArray()).ConfigureAwait(false);
-        long[] done = [.. due.Except(free.Except(emptied)).Except(skipped)];
+        var held = await MarkAgainAsync(session, [.. locked.Except(free)]).ConfigureAwait(false);
+        long[] done = [.. due.Except(free.Except(emptied)).Except(skipped).Except(held)];
         _ = await session.RunAsync("DELETE FROM unreferenced WHERE body = ANY ($1)", done).ConfigureAwait(false);
         var messages = await BodyTail.ReleaseAsync(session, emptied, Before(keptFor)).ConfigureAwait(false);
         if (messages.Length > 0)
@@ -103,7 +107,8 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
                 .ConfigureAwait(false);
         }
 
-        return (skipped.Length < due.Length + read.Length, messages.Length);
+        var stillDue = skipped.Length + (keptFor > TimeSpan.Zero ? 0 : held.Length);
+        return (stillDue < due.Length + read.Length, messages.Length);
     }
 
     public async ValueTask<(bool IsMore, int Deleted)> DeleteStagedAsync(ISqlSession session)
@@ -117,6 +122,28 @@ internal sealed class BodySweep(SealedBodyStore bodies, SweepOptions options, Ti
         var emptied = await DeleteChunksAsync(session, due).ConfigureAwait(false);
         _ = await session.RunAsync("DELETE FROM staged WHERE body = ANY ($1)", emptied).ConfigureAwait(false);
         return (true, emptied.Length);
+    }
+
+    /// <summary>
+    /// Keeps the bodies of served notices marked until the upgrade is finished, and returns them. Release 0.9.0 does
+    /// not know that reference, so after a way back it would never delete them.
+    /// </summary>
+    private async ValueTask<long[]> MarkAgainAsync(ISqlSession session, long[] referenced)
+    {
+        if (referenced.Length == 0)
+        {
+            return [];
+        }
+
+        var held = await session.NumbersAsync(WithNotice, referenced).ConfigureAwait(false);
+        if (held.IsEmpty || await UpgradeStore.IsFinishedAsync(session, IsSqlite).ConfigureAwait(false))
+        {
+            return [];
+        }
+
+        var now = Before(TimeSpan.Zero);
+        await AccountEraser.MarkUnreferencedAsync(session, held.Select(body => (body, now))).ConfigureAwait(false);
+        return [.. held];
     }
 
     private async ValueTask<long[]> ListDueAsync(ISqlSession session, string table, TimeSpan age) =>

@@ -51,6 +51,13 @@ internal sealed class UpgradeStore(ISqlEngine engine, bool isSqlite)
         _ = await session.RunAsync(ResetClock).ConfigureAwait(false);
     }
 
+    public static async ValueTask<bool> IsFinishedAsync(ISqlSession session, bool isSqlite)
+    {
+        var required = await session.NumberAsync("SELECT CAST(max(version) AS bigint) FROM schema_version")
+            .ConfigureAwait(false);
+        return required > Release.Previous.SchemaOf(isSqlite);
+    }
+
     public ValueTask<UpgradeState> ReadAsync(CancellationToken cancellationToken) =>
         engine.ReadAsync(ReadAsync, cancellationToken);
 
@@ -68,9 +75,7 @@ internal sealed class UpgradeStore(ISqlEngine engine, bool isSqlite)
 
     private async ValueTask<UpgradeState> ReadAsync(ISqlSession session)
     {
-        var required = await session.NumberAsync("SELECT CAST(max(version) AS bigint) FROM schema_version")
-            .ConfigureAwait(false);
-        if (required > Release.Previous.SchemaOf(isSqlite))
+        if (await IsFinishedAsync(session, isSqlite).ConfigureAwait(false))
         {
             return UpgradeState.Finished;
         }

@@ -366,6 +366,53 @@ public abstract class ServedNoticeSuite(LossNode node) : IAsyncLifetime
         Assert.Equal(["INBOX 2"], await UidsAsync(Ann));
     }
 
+    [Fact]
+    public async Task A_repaired_message_does_not_expire_while_a_restore_holds_its_mailbox()
+    {
+        await node.LoseAsync(_body);
+        await RetrieveNoticeAsync(deletes: true);
+        await node.RenewAsync();
+        var mailbox = await AnnsMailboxAsync();
+        await node.Service<MessageRenewal>().HoldAsync(mailbox, Token);
+        await node.MendAsync(_body);
+
+        await node.RenewAsync(keptDays: 0);
+        await node.Service<MessageRenewal>().ReleaseAsync(mailbox, Token);
+        await node.RenewAsync();
+
+        Assert.Equal(_original, await node.DescribeAsync(Ann));
+    }
+
+    [Fact]
+    public async Task The_audit_names_the_user_who_has_deleted_a_notice()
+    {
+        await node.LoseAsync(_body);
+        await RetrieveNoticeAsync(deletes: true);
+        await node.SweepAsync();
+
+        var audit = await node.RunAsync("store audit --restart");
+
+        Assert.Contains(Ann, audit.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Identical_deleted_notices_of_two_folders_both_return()
+    {
+        await node.AppendAsync(Ann, "Work", [LossNode.Large("mail")]);
+        var twin = await node.NewestBodyAsync(_domain);
+        var expected = await node.DescribeAsync(Ann);
+        await node.LoseAsync(_body);
+        await node.LoseAsync(twin);
+        using var imap = await node.LogInAsync(Ann);
+        await ExpungeAsync(await ReadNoticeAsync(imap, "INBOX"));
+        await ExpungeAsync(await ReadNoticeAsync(imap, "Work"));
+
+        await node.MendAsync(twin);
+        await RepairAsync();
+
+        Assert.Equal(expected, await node.DescribeAsync(Ann));
+    }
+
     private static async Task<IMailFolder> OpenAsync(ImapClient imap, string name)
     {
         var folder = await imap.GetFolderAsync(name, Token);

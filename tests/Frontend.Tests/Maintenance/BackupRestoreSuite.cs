@@ -99,6 +99,26 @@ public abstract class BackupRestoreSuite(ManagedNode node)
     }
 
     [Fact]
+    public async Task A_restore_of_one_folder_tells_a_twin_in_another_folder_from_a_moved_message()
+    {
+        var d = await node.AddTenantAsync();
+        await node.AppendAsync($"ann@{d}", "INBOX", ["twin", "move"]);
+        await node.AppendAsync($"ann@{d}", "Work", ["twin"]);
+        var backup = await node.BackUpAsync();
+        using var client = await node.LogInAsync($"ann@{d}");
+        var inbox = client.Inbox!;
+        await inbox.OpenAsync(FolderAccess.ReadWrite, Cancelled);
+        await inbox.MoveToAsync(1, await client.GetFolderAsync("Work", Cancelled), Cancelled);
+        var expected = await node.DescribeAsync($"ann@{d}");
+        await inbox.AddFlagsAsync(0, MessageFlags.Deleted, silent: true, Cancelled);
+        await inbox.ExpungeAsync(Cancelled);
+
+        await node.OkAsync($"mailbox restore-backup ann@{d} --folder INBOX", backup);
+
+        Assert.Equal(expected, await node.DescribeAsync($"ann@{d}"));
+    }
+
+    [Fact]
     public async Task A_message_that_the_backup_has_only_in_part_is_named_and_the_next_is_restored()
     {
         var d = await node.AddTenantAsync();

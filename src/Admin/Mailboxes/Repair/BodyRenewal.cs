@@ -131,27 +131,27 @@ internal sealed class BodyRenewal(
                 continue;
             }
 
-            var restored = await CountRestoredAsync(renewal, cancellationToken);
-            if (restored > 0)
+            List<ServedNotice> needless = [];
+            foreach (var ofFolder in renewal.Deleted.GroupBy(static notice => notice.Message.FolderId))
             {
-                var needless = renewal.Deleted.Take(restored).Select(static notice => notice.Message.Number);
-                await renewals.ForgetAsync(mailbox, needless);
+                var restored = await CountRestoredAsync(ofFolder.First(), cancellationToken);
+                needless.AddRange(ofFolder.Take(restored));
             }
 
-            return renewal with { Deleted = [.. renewal.Deleted.Skip(restored)] };
+            if (needless.Count > 0)
+            {
+                await renewals.ForgetAsync(mailbox, needless.Select(static notice => notice.Message.Number));
+            }
+
+            return renewal with { Deleted = renewal.Deleted.RemoveAll(needless.Contains) };
         }
 
         throw KeepsChanging();
     }
 
-    /// <summary>Counts the copies of a deleted message that a backup or an import has brought back.</summary>
-    private async Task<int> CountRestoredAsync(Renewal renewal, CancellationToken cancellationToken)
+    /// <summary>Counts the copies of a deleted message that a backup or an import has put into its folder.</summary>
+    private async Task<int> CountRestoredAsync(ServedNotice notice, CancellationToken cancellationToken)
     {
-        if (renewal.Deleted is not [var notice, ..])
-        {
-            return 0;
-        }
-
         var count = 0;
         byte[]? digest = null;
         foreach (var other in await renewals.ListAlikeAsync(notice, cancellationToken))

@@ -43,12 +43,16 @@ internal sealed partial class MessageRenewal(
     public Task HoldAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
         search.PostponeAsync(mailbox, body: null, HoldTime, cancellationToken);
 
+    /// <summary>Ends the hold, and leaves the mailbox to the job.</summary>
+    public Task ReleaseAsync(MailboxId mailbox, CancellationToken cancellationToken) =>
+        search.PostponeAsync(mailbox, body: null, TimeSpan.Zero, cancellationToken);
+
     /// <summary>Renews the repaired messages of one mailbox. After a failure, the job does the rest.</summary>
     /// <returns>The number of messages that have new ids, including those that have returned.</returns>
     /// <exception cref="StoreUnavailableException">The database is unavailable. Repeating the call is safe.</exception>
     public async Task<int> RenewAsync(MailboxId mailbox, CancellationToken cancellationToken)
     {
-        await search.PostponeAsync(mailbox, body: null, TimeSpan.Zero, cancellationToken);
+        await ReleaseAsync(mailbox, cancellationToken);
         var renewed = 0;
         var after = new MessagePlace(mailbox, default);
         while (await search.ListAsync(after, mailbox, cancellationToken) is [.., var last] states)
@@ -101,11 +105,11 @@ internal sealed partial class MessageRenewal(
     {
         var states = await search.ListAsync(Parse(position), new(long.MaxValue), cancellationToken);
         var now = time.GetUtcNow();
-        var byDue = states.ToLookup(state => IsReady(state) && state.Postponed <= now);
+        var due = states.Where(state => IsReady(state) && state.Postponed <= now).ToList();
 
-        // A message that is due to return does not expire, even if the job has been late.
-        await search.ExpireAsync([.. byDue[false]], keptFor, cancellationToken);
-        foreach (var state in byDue[true].DistinctBy(static state => (state.Place.Mailbox, state.Body)))
+        // A message that can return does not expire, even if it is postponed or the job has been late.
+        await search.ExpireAsync([.. states.Where(static state => !IsReady(state))], keptFor, cancellationToken);
+        foreach (var state in due.DistinctBy(static state => (state.Place.Mailbox, state.Body)))
         {
             if (await TryRenewAsync(state, cancellationToken) is null)
             {
@@ -120,7 +124,7 @@ internal sealed partial class MessageRenewal(
         }
 
         // A renewal may have added records for the copies in other mailboxes.
-        return byDue.Contains(true) ? JobStep.DoneFor(Pause) : JobStep.Done;
+        return due.Count > 0 ? JobStep.DoneFor(Pause) : JobStep.Done;
     }
 
     /// <returns>The number of renewed messages, or null if they have been postponed.</returns>

@@ -26,6 +26,9 @@ internal sealed class BackupWire(IAsyncEnumerable<BackupEntry> entries, Action<l
     /// <summary>Why the backup could not be read. HttpClient would report it as a failure of the connection.</summary>
     public Exception? Failure { get; private set; }
 
+    /// <summary>The request has an option that 0.9.0 would ignore, so that release must refuse the start.</summary>
+    public bool HasNewOption { get; init; }
+
     /// <exception cref="InvalidDataException">The stream has another form.</exception>
     /// <exception cref="JsonException">An item has another form.</exception>
     /// <exception cref="EndOfStreamException">The stream was cut off.</exception>
@@ -33,8 +36,9 @@ internal sealed class BackupWire(IAsyncEnumerable<BackupEntry> entries, Action<l
         Stream input, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var piece = new byte[PieceOctets];
-        while (await ReadItemAsync(input, cancellationToken) is { } item)
+        while (await ReadItemAsync(input, cancellationToken) is { } read)
         {
+            var item = read.Newer ?? read;
             var octets = item.Message?.ContentOctets ?? 0;
             await using var content = new PieceStream(octets, PiecesAsync(octets));
             yield return new(item, content);
@@ -63,7 +67,7 @@ internal sealed class BackupWire(IAsyncEnumerable<BackupEntry> entries, Action<l
         {
             await foreach (var (item, content) in entries.WithCancellation(cancellationToken))
             {
-                var json = JsonSerializer.SerializeToUtf8Bytes(item, BackupJson.Default.BackupItem);
+                var json = JsonSerializer.SerializeToUtf8Bytes(Wrap(item), BackupJson.Default.BackupItem);
                 BinaryPrimitives.WriteInt32BigEndian(length, json.Length);
                 await stream.WriteAsync(length, cancellationToken);
                 await stream.WriteAsync(json, cancellationToken);
@@ -103,6 +107,13 @@ internal sealed class BackupWire(IAsyncEnumerable<BackupEntry> entries, Action<l
         await input.ReadExactlyAsync(json.Memory[..length], cancellationToken);
         return JsonSerializer.Deserialize(json.Memory.Span[..length], BackupJson.Default.BackupItem)
             ?? throw new InvalidDataException("An item is null.");
+    }
+
+    /// <summary>Release 0.9.0 would take the items after a message without content for its bytes.</summary>
+    private BackupItem Wrap(BackupItem item)
+    {
+        var isNewer = item.Message?.Problem is not null || (item.Start is not null && HasNewOption);
+        return isNewer ? new(Newer: item) : item;
     }
 }
 

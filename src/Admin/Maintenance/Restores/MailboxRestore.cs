@@ -30,9 +30,13 @@ internal readonly record struct MessageResult(bool IsRestored, string? Problem =
 /// </summary>
 internal sealed class MailboxRestore(MailboxId mailbox, MailRestoreDependencies restore)
 {
-    private const string Undecided =
-        "The mailbox has an unreadable message of the same date and size, which may or may not be this one. Delete "
-        + "that message to get this one.";
+    private const string AlikeIsLost =
+        "The mailbox has a lost message of the same date and size, which may or may not be this one. Delete that "
+        + "message to get this one.";
+
+    private const string AlikeIsSuspected =
+        "The mailbox has a message of the same date and size that cannot be read at present, and may or may not be "
+        + "this one. Repeat the restore later.";
 
     private readonly PresentMessages _present = new(restore.Store.Bodies, restore.HeadOctets, restore.IsDryRun);
     private readonly Dictionary<int, FolderId> _targetFolders = [];
@@ -102,6 +106,22 @@ internal sealed class MailboxRestore(MailboxId mailbox, MailRestoreDependencies 
     /// <returns>Their number, including those whose notice had been deleted.</returns>
     public Task<int> RenewAsync(CancellationToken cancellationToken) =>
         restore.IsDryRun ? Task.FromResult(0) : restore.Renewal.RenewAsync(mailbox, cancellationToken);
+
+    /// <summary>Leaves the renewal to the job, after the restore has failed.</summary>
+    public async Task AbandonAsync()
+    {
+        try
+        {
+            if (!restore.IsDryRun)
+            {
+                await restore.Renewal.ReleaseAsync(mailbox, CancellationToken.None);
+            }
+        }
+        catch (Exception failure) when (failure is StoreUnavailableException or ObjectDisposedException)
+        {
+            // The hold ends by itself, and the restore's own failure is the one to report.
+        }
+    }
 
     public string? NameOf(FolderId folder) => _folderNames.GetValueOrDefault(folder);
 
@@ -207,9 +227,12 @@ internal sealed class MailboxRestore(MailboxId mailbox, MailRestoreDependencies 
         using var body = new UploadedBody(staging, restore.HeadOctets);
         await body.ReadHeadAsync(content, cancellationToken);
         var folder = TargetFolderOf(message.Folder);
+
+        // Where the backup has a twin, only the body's id shows that this message was moved there.
+        var reserved = ReservedFor(message).Concat((message.TwinsIn ?? []).Select(TargetFolderOf));
         var match = await _present.MatchAsync(
-            message.Date, message.Octets, body.Head, folder, ReservedFor(message), cancellationToken);
-        match ??= Match(message, SameBody(message).Where(static each => each.Damage is not null));
+            message.Date, message.Octets, body.Head, folder, reserved, cancellationToken);
+        match ??= Match(message, SameBody(message));
         if (match is not null)
         {
             return ResultOf(match);
@@ -217,7 +240,8 @@ internal sealed class MailboxRestore(MailboxId mailbox, MailRestoreDependencies 
 
         if (Match(message, Incomparable(message)) is { } alike)
         {
-            return new(false, alike.IsUnreadable ? Undecided : null);
+            var advice = alike.Damage!.IsLost ? AlikeIsLost : AlikeIsSuspected;
+            return new(false, alike.IsUnreadable ? advice : null);
         }
 
         await StoreAsync(folder, message, body, content, cancellationToken);

@@ -158,14 +158,17 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
     }
 
     /// <summary>Sends only the start as a dry run, because the refusal of a large upload would not arrive.</summary>
-    private static async Task CheckBucketCopyAsync(
-        AdminClient client, IAsyncEnumerable<BackupEntry> entries, CancellationToken cancellationToken)
+    private static async Task CheckOptionsAsync(
+        AdminClient client, IAsyncEnumerable<BackupEntry> entries, NewRestore wanted,
+        CancellationToken cancellationToken)
     {
-        using var start = new BackupWire(entries.Take(1), static _ => { });
+        using var start = new BackupWire(entries.Take(1), static _ => { }) { HasNewOption = true };
         start.Headers.ContentType = new(BackupWire.MediaType);
+        var query = new UrlQuery("restores/upload").Add("dryRun", "true")
+            .Add("noRevive", wanted.NoRevive ? "true" : null)
+            .Add("useBucketCopy", wanted.UseBucketCopy ? "true" : null);
         _ = await client.PostAsync(
-            "restores/upload?dryRun=true&useBucketCopy=true", start, Timeout.InfiniteTimeSpan,
-            RestoreJson.Default.RestoreView, cancellationToken);
+            query.ToString(), start, Timeout.InfiniteTimeSpan, RestoreJson.Default.RestoreView, cancellationToken);
     }
 
     /// <summary>Checks the key here too, because the node's refusal of a large upload would not arrive.</summary>
@@ -194,13 +197,17 @@ internal sealed class RestoreCommand(Terminal terminal, AdminTarget target, bool
         CancellationToken cancellationToken)
     {
         var selection = await SelectAsync(client, backup, wanted, arguments, cancellationToken);
-        if (wanted.UseBucketCopy)
+        var hasNewOption = wanted.UseBucketCopy || wanted.Folder is not null;
+        if (hasNewOption)
         {
-            await CheckBucketCopyAsync(client, backup.ReadAsync(selection, cancellationToken), cancellationToken);
+            await CheckOptionsAsync(client, backup.ReadAsync(selection, cancellationToken), wanted, cancellationToken);
         }
 
         using var content = new BackupWire(
-            backup.ReadAsync(selection, cancellationToken), sent => progress(sent, selection.Start.Messages));
+            backup.ReadAsync(selection, cancellationToken), sent => progress(sent, selection.Start.Messages))
+        {
+            HasNewOption = hasNewOption,
+        };
         content.Headers.ContentType = new(BackupWire.MediaType);
         var query = new UrlQuery("restores/upload").Add("noRevive", wanted.NoRevive ? "true" : null)
             .Add("dryRun", arguments.GetValue(_dryRun) ? "true" : null)

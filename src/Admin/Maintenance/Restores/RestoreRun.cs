@@ -40,6 +40,24 @@ internal sealed class RestoreRun(
     public async Task RunAsync(IAsyncEnumerator<BackupEntry> entries, CancellationToken cancellationToken)
     {
         using var copy = bucketCopy;
+        try
+        {
+            await ApplyAsync(entries, cancellationToken);
+        }
+        catch when (_mailbox is not null)
+        {
+            await _mailbox.AbandonAsync();
+            throw;
+        }
+    }
+
+    /// <summary>The list is immutable, because another thread reports the progress.</summary>
+    private static IReadOnlyList<string> Append(IReadOnlyList<string> list, string text, int max) =>
+        list.Count > max ? list
+        : list.ToImmutableList().Add(list.Count < max ? text : "There are more, which are not listed.");
+
+    private async Task ApplyAsync(IAsyncEnumerator<BackupEntry> entries, CancellationToken cancellationToken)
+    {
         _tenant = start.Mailbox is null ? await PlaceTenantAsync(cancellationToken) : null;
         while (await entries.MoveNextAsync())
         {
@@ -61,11 +79,6 @@ internal sealed class RestoreRun(
         using var audit = caller.Audit("share.restore", _tenant, start.Tenant.Name).Set("restore", null, _view.Id);
         (await directory.FinishAsync(cancellationToken)).ForEach(WarnOf);
     }
-
-    /// <summary>The list is immutable, because another thread reports the progress.</summary>
-    private static IReadOnlyList<string> Append(IReadOnlyList<string> list, string text, int max) =>
-        list.Count > max ? list
-        : list.ToImmutableList().Add(list.Count < max ? text : "There are more, which are not listed.");
 
     private async Task<TenantId?> PlaceTenantAsync(CancellationToken cancellationToken)
     {
@@ -212,7 +225,6 @@ internal sealed class RestoreRun(
             return;
         }
 
-        _mailbox = null;
         var repaired = mailbox.Present.Count(static message => message.Damage is { IsRepaired: true });
         _view = _view with { Repaired = _view.Repaired + repaired };
         foreach (var message in mailbox.Present.Where(static message => message.IsUnreadable))
@@ -223,6 +235,7 @@ internal sealed class RestoreRun(
 
         var renewed = await mailbox.RenewAsync(cancellationToken);
         _view = _view with { Renewed = _view.Renewed + renewed };
+        _mailbox = null;
     }
 
     private async Task RestoreAsync(SavedCollection saved, CancellationToken cancellationToken)
