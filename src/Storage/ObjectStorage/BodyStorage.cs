@@ -178,7 +178,7 @@ internal sealed class BodyStorage : IDisposable
     public async Task<BucketAge> ReadAgeAsync(CancellationToken cancellationToken)
     {
         var age = await Bodies.Rows.Engine.ReadAsync(BucketAge.ReadAsync, cancellationToken).ConfigureAwait(false);
-        Bucket?.State.Report(age);
+        Bucket?.State.ReportAge(age);
         return age;
     }
 

@@ -49,7 +49,7 @@ internal sealed class ObjectStoreState(ObjectStoreOptions options, ObjectMetrics
     }
 
     /// <summary>Logs each finding that the bucket is older than the database once.</summary>
-    public void Report(BucketAge age)
+    public void ReportAge(BucketAge age)
     {
         var before = Interlocked.Exchange(ref _outdated, age.Warning);
         metrics.Outdated = age.Outdated is null ? 0 : 1;

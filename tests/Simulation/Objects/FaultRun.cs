@@ -10,7 +10,6 @@ using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Repair;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Sqlite;
-using MailCluster.Storage.Stores;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 

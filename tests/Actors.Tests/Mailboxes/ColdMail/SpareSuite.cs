@@ -1,8 +1,6 @@
 using MailCluster.Actors.Cluster;
-using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tests.Mailboxes.ObjectStorage;
-using MailCluster.Actors.Tests.StoreConformance;
 using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Spares;
 using Xunit;

@@ -32,7 +32,7 @@ internal sealed partial class Site : IDisposable
         string link = $"127.0.0.1:{FreePort.Reserve()}";
         Settings = new(_workplace) { SeedUsers = 0 };
         ImapNode.Configure(Settings);
-        Settings.Root["Node"]!["Name"] = $"{name}.example.test";
+        Settings.Root[nameof(Node)]!["Name"] = $"{name}.example.test";
         Settings.Root["Cluster"] = new JsonObject { ["Endpoint"] = link };
         Settings.Root["Store"] = new JsonObject
         {
