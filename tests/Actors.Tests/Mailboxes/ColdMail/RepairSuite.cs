@@ -2,8 +2,8 @@ using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tests.Mailboxes.ObjectStorage;
 using MailCluster.Storage.Backups;
 using MailCluster.Storage.History;
+using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Repair;
-using MailCluster.Storage.Stores;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.Mailboxes.ColdMail;
