@@ -16,7 +16,7 @@ namespace MailCluster.Admin.Maintenance.Restores;
 /// </summary>
 internal sealed class RestoreOperations(BackupSources sources, RestoreJobs jobs, RestoreJobStore store)
 {
-    public bool HasBucketCopy => sources.HasBucketCopy;
+    public bool HasBucketCopy(Caller caller) => caller.May(Permission.ReadHost) && sources.HasBucketCopy;
 
     public async Task<Outcome<Page<BackupView>>> ListBackupsAsync(Caller caller, CancellationToken cancellationToken)
     {
