@@ -160,8 +160,10 @@ public abstract partial class SendingSuite(ManagedNode node) : IAsyncLifetime
     [Fact]
     public async Task Only_an_original_recipient_may_have_a_value_in_utf8()
     {
+        // The limit holds the message in the queue, so that its rows can be read.
+        await node.OkAsync($"sending set --user ann@{_d} --user-per-hour 1");
         var email = await DraftAsync($"From: ann@{_d}");
-        var envelope = Envelope($"ann@{_d}", "a@far.test");
+        var envelope = Envelope($"ann@{_d}", "a@far.test", "b@far.test");
 
         // As xtext, U+4E30 would become "+4E30", which means "N30".
         envelope["mailFrom"]!["parameters"] = new JsonObject { ["ENVID"] = "utf-8;\u4E30" };
@@ -170,7 +172,7 @@ public abstract partial class SendingSuite(ManagedNode node) : IAsyncLifetime
         envelope["mailFrom"]!["parameters"] = new JsonObject { ["ENVID"] = "utf-8;a+b" };
         envelope["rcptTo"]![0]!["parameters"] = new JsonObject { ["orcpt"] = "utf-8;\u4E30@far.test" };
         var body = Convert.ToInt64(Id(await SubmitAsync(email, envelope))[1..], 16);
-        Assert.Equal(["utf-8;a+b"], await node.SqlAsync("SELECT envid FROM spool WHERE body = $1", body));
+        Assert.Equal(["utf-8;a+b"], await node.SqlAsync("SELECT DISTINCT envid FROM spool WHERE body = $1", body));
     }
 
     [Fact]
