@@ -88,6 +88,7 @@ internal static class Search
         ImapSession session, string verb, Results results, bool isUid, bool asksModSeq)
     {
         var (selection, view, tag) = (session.Selection!, session.Selection!.View, session.Tag);
+        var code = ResponseCode(selection);
         return found =>
         {
             var chosen = Chosen(results, found.Places);
@@ -109,9 +110,14 @@ internal static class Search
                 WriteResults(session, numbers, modSeq, results, $"(TAG \"{tag}\"){(isUid ? " UID" : "")}");
             }
 
-            session.Ok($"{verb} completed");
+            session.Ok($"{verb} completed", code);
         };
     }
+
+    /// <summary>
+    /// Returns EXPUNGEISSUED (RFC 5530 §3) if a search that starts now leaves out messages that the client still knows.
+    /// </summary>
+    public static string? ResponseCode(ImapSelection selection) => selection.HasUntoldRemovals ? "EXPUNGEISSUED" : null;
 
     /// <summary>Parses the charset name of SEARCH, SORT or THREAD. Returns false if an error reply was sent.</summary>
     /// <param name="encoding">Null for UTF-8, which clients also send when they specify US-ASCII.</param>

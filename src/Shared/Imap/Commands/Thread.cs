@@ -35,6 +35,7 @@ internal static class Thread
         }
 
         var view = session.Selection!.View;
+        var code = Search.ResponseCode(session.Selection);
         session.Ask(new ImapEffect.Thread(keys, view, byReferences) { IsRefs = isRefs }, threads =>
         {
             session.Output.Say(threads.Roots.IsEmpty ? "* THREAD" : "* THREAD ");
@@ -46,7 +47,7 @@ internal static class Thread
             }
 
             session.Output.Say("\r\n");
-            session.Ok("THREAD completed");
+            session.Ok("THREAD completed", code);
         });
     }
 
