@@ -9,8 +9,10 @@ namespace MailCluster.Messages;
 /// <param name="start">The offset of the part's body in the message.</param>
 internal sealed class DecodedPart(long start, long end, ContentEncoding encoding)
 {
-    private readonly byte[] _stored = new byte[Math.Min(end - start, 32 * 1024)];
-    private TransferDecoder? _decoder;
+    private const int ChunkOctets = 32 * 1024;
+
+    private readonly byte[] _stored = new byte[Math.Min(end - start, ChunkOctets)];
+    private TransferDecoder _decoder = new(encoding);
     private ReadOnlyMemory<byte> _octets;
 
     /// <summary>The number of encoded bytes that have been consumed.</summary>
@@ -20,25 +22,37 @@ internal sealed class DecodedPart(long start, long end, ContentEncoding encoding
     private long _first;
     private int _length;
 
+    /// <summary>False before the end of the part, and also if the message was deleted meanwhile.</summary>
+    public bool IsAtEnd => start + _done == end;
+
     /// <summary>
     /// Decodes the whole part once, because a literal starts with its length, and with "~" if it has NULs.
     /// </summary>
-    public async ValueTask<(long Length, bool HasNul)> MeasureAsync(MessageText text)
+    public async ValueTask<DecodedLayout> MeasureAsync(MessageText text)
     {
+        // The end of a chunk may be left for the next one, so the distance is a little less than a whole chunk.
+        var distance = Math.Max((end - start) / DecodedLayout.PointsMax, ChunkOctets / 2);
+        List<DecodingPoint> points = [new(0, 0, _decoder.Clone())];
         var hasNul = false;
         while (await DecodeMoreAsync(text).ConfigureAwait(false))
         {
             hasNul |= _octets.Span.Contains((byte)0);
+            if (!IsAtEnd && _done - points[^1].Encoded > distance)
+            {
+                points.Add(new(_done, _first + _length, _decoder.Clone()));
+            }
         }
 
-        var length = _first;
+        return new(_first, hasNul, [.. points]);
+    }
 
-        // Rewind, so that the part can be read again.
-        _done = 0;
-        _first = 0;
+    /// <summary>Makes the next read decode from this point on.</summary>
+    public void Seek(DecodingPoint point)
+    {
+        _done = point.Encoded;
+        _first = point.Decoded;
         _length = 0;
-        _decoder = null;
-        return (length, hasNul);
+        _decoder = point.Decoder.Clone();
     }
 
     /// <summary>Returns the next decoded bytes. The result is empty at the end or if the message was deleted.</summary>
@@ -72,7 +86,6 @@ internal sealed class DecodedPart(long start, long end, ContentEncoding encoding
             return false;
         }
 
-        _decoder ??= new(encoding);
         _octets = _decoder.Decode(_stored, count, isLast: start + _done + count == end, out var consumed);
         _done += consumed;
         _length = _octets.Length;

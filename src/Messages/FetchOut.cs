@@ -390,7 +390,8 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
                 continue;
             }
 
-            var (start, end) = section.Form == SectionForm.AsItIs ? Partial(section, range) : range;
+            // The offsets of a decoded piece are only near those of its encoded bytes, which is enough to read ahead.
+            var (start, end) = Partial(section, range);
             if (start <= SkippedOctetsMax)
             {
                 octets = Math.Max(octets, end);
@@ -668,7 +669,10 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
         _text!.NeededEnd = end;
         var encoding = section.Part.IsEmpty ? MimeKit.ContentEncoding.Default : part.Encoding!.Value;
         var decoded = new DecodedPart(start, end, encoding);
-        var (length, hasNul) = await decoded.MeasureAsync(_text).ConfigureAwait(false);
+        var message = MessageAt(_next - 1);
+        var key = new DecodedPartKey(message.Body, SurrogateReasons(message), start, end, encoding);
+        var layout = await cache.ReadLayoutAsync(key, decoded, _text).ConfigureAwait(false);
+        var length = layout.Length;
         if (isSize)
         {
             pending.Say(length);
@@ -677,7 +681,20 @@ internal sealed class FetchOut(ImapEffect.Fetch fetch, IBodyStore bodies, Messag
 
         var first = Math.Min(section.Offset ?? 0, length);
         var last = section.Offset is null ? length : Math.Min(first + section.Length, length);
-        pending.Say($"{(hasNul ? "~" : "")}{{{last - first}}}\r\n");
+        if (first < last)
+        {
+            _text.NeededEnd = start + (layout.EncodedUpTo(last) ?? end - start);
+            if (_text.MayBeObject)
+            {
+                _ = await _text.ReadAsync(_text.NeededEnd - 1, new byte[1]).ConfigureAwait(false);
+            }
+
+            // These reads come first, so that a fault of the store is met before the literal's length is sent.
+            decoded.Seek(layout.PointBefore(first));
+            _ = await decoded.ReadAsync(_text, first).ConfigureAwait(false);
+        }
+
+        pending.Say($"{(layout.HasNul ? "~" : "")}{{{last - first}}}\r\n");
         _pieces.Add(pending.WrittenMemory);
         _pieces.AddRange(first, last, decoded);
 

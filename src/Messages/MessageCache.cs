@@ -31,6 +31,9 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
     private const int LongOctetsMax = 512 * 1024;
     private const int LongStructuresMax = 32;
 
+    /// <summary>The maximum number of decoded parts whose layout is in memory, at up to 100 KB each.</summary>
+    private const int LayoutsMax = 256;
+
     private readonly BoundedCache<BodyId, MessageHead> _heads = new(HeadsMax, TimeSpan.FromHours(1), time);
     private readonly BoundedCache<BodyId, MessageStructure> _structures =
         new(StructuresMax, TimeSpan.FromHours(1), time);
@@ -44,6 +47,9 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
     private readonly BoundedCache<BodyId, MessageOutline> _outlines = new(StructuresMax, TimeSpan.FromHours(1), time);
     private readonly BoundedCache<BodyId, MessageOutline> _longOutlines =
         new(LongStructuresMax, TimeSpan.FromHours(1), time);
+
+    private readonly BoundedCache<DecodedPartKey, DecodedLayout> _layouts =
+        new(LayoutsMax, TimeSpan.FromHours(1), time);
 
     /// <summary>Returns null if the entry is not in memory, and must be loaded or computed.</summary>
     public MessageHead? FindHead(BodyId body) => _heads.TryGet(body, out var head) ? head : null;
@@ -169,6 +175,24 @@ internal sealed class MessageCache(IMessageCache store, CacheWriter writer, Time
         }
 
         return outline;
+    }
+
+    /// <summary>Measures a part. The layout of a large one is kept in memory, for the client's next piece.</summary>
+    /// <exception cref="StoreUnavailableException">The store cannot be read.</exception>
+    public async ValueTask<DecodedLayout> ReadLayoutAsync(DecodedPartKey key, DecodedPart part, MessageText text)
+    {
+        if (!text.IsLost && _layouts.TryGet(key, out var known))
+        {
+            return known;
+        }
+
+        var layout = await part.MeasureAsync(text).ConfigureAwait(false);
+        if (!text.IsLost && part.IsAtEnd && layout.Points.Length > 1)
+        {
+            _layouts.Set(key, layout);
+        }
+
+        return layout;
     }
 
     /// <summary>The structure of a <see cref="Surrogate"/>, which is kept in memory only.</summary>

@@ -10,7 +10,7 @@ internal sealed class TransferDecoder(ContentEncoding encoding)
     /// <summary>Makes the decoder emit the last bytes of a text whose sender left the padding out.</summary>
     private static readonly byte[] Padding = [.. "=="u8];
 
-    private readonly IMimeDecoder _decoder = encoding switch
+    private IMimeDecoder _decoder = encoding switch
     {
         ContentEncoding.Base64 => new Base64Decoder(),
         ContentEncoding.UUEncode => new UUDecoder(),
@@ -21,6 +21,9 @@ internal sealed class TransferDecoder(ContentEncoding encoding)
 
     public static byte[] DecodeAll(byte[] input, ContentEncoding encoding) =>
         new TransferDecoder(encoding).Decode(input, input.Length, isLast: true, out _).ToArray();
+
+    /// <summary>Returns a decoder that continues from the same state.</summary>
+    public TransferDecoder Clone() => new(encoding) { _decoder = _decoder.Clone() };
 
     /// <summary>Decodes the next piece. The result is valid until the next call.</summary>
     /// <param name="consumed">

@@ -117,14 +117,20 @@ public sealed class DecodingTests
             var stored = new MessageText(bodies, bodies.Add(filler + text + "\r\n"));
             var part = new DecodedPart(0, filler.Length + text.Length, encoding);
 
-            var (length, _) = await part.MeasureAsync(stored);
+            var layout = await part.MeasureAsync(stored);
+            part.Seek(layout.PointBefore(0));
             var decoded = new StringBuilder();
             while (await part.ReadAsync(stored, decoded.Length) is { IsEmpty: false } piece)
             {
                 decoded.Append(Encoding.Latin1.GetString(piece.Span));
             }
 
-            Assert.Equal((plain, length), (decoded.ToString().TrimStart('x'), decoded.Length));
+            Assert.Equal((plain, layout.Length), (decoded.ToString().TrimStart('x'), decoded.Length));
+
+            var point = layout.Points[^1];
+            part.Seek(point);
+            var rest = await part.ReadAsync(stored, point.Decoded);
+            Assert.Equal(decoded.ToString()[(int)point.Decoded..], Encoding.Latin1.GetString(rest.Span));
         }
     }
 

@@ -149,6 +149,60 @@ public sealed class FetchTests : IAsyncDisposable
             await FetchAsync(part, FetchItems.None, section with { Form = SectionForm.Decoded }));
     }
 
+    [Theory]
+    [InlineData(MimeKit.ContentEncoding.Base64, "base64")]
+    [InlineData(MimeKit.ContentEncoding.QuotedPrintable, "quoted-printable")]
+    [InlineData(MimeKit.ContentEncoding.UUEncode, "x-uuencode")]
+    public async Task Pieces_of_a_decoded_part_in_any_order_read_the_message_only_a_few_times(
+        MimeKit.ContentEncoding encoding, string label)
+    {
+        const int piece = 100_003;
+        var octets = new byte[40 * piece];
+        new Random(1).NextBytes(octets);
+        octets.AsSpan().Replace((byte)'\n', (byte)0);
+        octets.AsSpan().Replace((byte)'\r', (byte)0);
+        var encoder = MimeKit.IO.Filters.EncoderFilter.Create(encoding);
+        var encoded = Encoding.Latin1.GetString(
+            encoder.Flush(octets, 0, octets.Length, out var from, out var count), from, count);
+        var begin = encoding == MimeKit.ContentEncoding.UUEncode ? "begin 644 a\n" : "";
+        var message = _bodies.Add($"Content-Transfer-Encoding: {label}\n\n{begin}{encoded}".Replace(
+            "\n", "\r\n", StringComparison.Ordinal));
+        var view = StoredMessages.View(message);
+        var part = new BodySection("1", [1], SectionText.All, []) { Form = SectionForm.Decoded };
+        var size = part with { Form = SectionForm.DecodedSize };
+        var (whole, _) = await FetchAsync(view, new FetchPlan(FetchItems.None, [part], false));
+        var decoded = whole[(whole.IndexOf('\n', StringComparison.Ordinal) + 1)..^3];
+        Assert.StartsWith(Encoding.Latin1.GetString(octets), decoded, StringComparison.Ordinal);
+        var readsOfWhole = _bodies.Reads;
+
+        foreach (var offset in Enumerable.Range(0, 40).Select(static number => number * 7 % 40 * piece))
+        {
+            var section = part with { Offset = (uint)offset, Length = piece };
+            var (text, _) = await FetchAsync(view, new FetchPlan(FetchItems.None, [size, section], false));
+            Assert.Equal(
+                $"* 1 FETCH (BINARY.SIZE[1] {decoded.Length} BINARY[1]<{offset}> ~{{{piece}}}\r\n"
+                    + $"{decoded.Substring(offset, piece)})\r\n",
+                text);
+        }
+
+        Assert.InRange(_bodies.Reads - readsOfWhole, 1, 4 * readsOfWhole);
+    }
+
+    [Fact]
+    public async Task A_piece_of_a_measured_part_that_is_lost_since_comes_from_the_notice()
+    {
+        var message = _bodies.Add("Content-Transfer-Encoding: base64\r\n\r\n"
+            + Convert.ToBase64String(new byte[900_000], Base64FormattingOptions.InsertLineBreaks) + "\r\n");
+        var section = new BodySection("1", [1], SectionText.All, [], 800_000, 10) { Form = SectionForm.Decoded };
+        var plan = new FetchPlan(FetchItems.None, [section], false);
+        _ = await FetchAsync(StoredMessages.View(message), plan);
+
+        _bodies.Lost = message.Body;
+
+        var (text, _) = await FetchAsync(StoredMessages.View(message), plan);
+        Assert.Equal("* 1 FETCH (BINARY[1]<800000> {0}\r\n)\r\n", text);
+    }
+
     [Fact]
     public async Task A_bare_LF_is_counted_and_sent_as_CRLF() => Assert.Equal(
         "* 1 FETCH (RFC822.SIZE 17 BODY[] {17}\r\nSubject: x\r\n\r\na\r\n BODY[TEXT]<1> {1}\r\n\r)\r\n",
