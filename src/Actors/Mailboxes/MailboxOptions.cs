@@ -5,6 +5,9 @@ namespace MailCluster.Actors.Mailboxes;
 /// <summary>Limits and timeouts of mailbox actors.</summary>
 public sealed record MailboxOptions
 {
+    /// <summary>It holds 1.8 million messages, and is a sixteenth of the memory of a pod of the chart.</summary>
+    internal const long DefaultClosedFolderBytes = 128 * 1024 * 1024;
+
     /// <summary>The options that a node runs with. Phones poll every 15 minutes.</summary>
     internal static MailboxOptions OfNode { get; } = new() { IdleTimeout = TimeSpan.FromMinutes(20) };
 
@@ -52,6 +55,9 @@ public sealed record MailboxOptions
     /// that a small maildrop is opened with one load.
     /// </summary>
     internal int InboxListedMax { get; init; } = 100;
+
+    /// <summary>The size of the node's cache of folders that no session has selected, in bytes.</summary>
+    internal long ClosedFolderBytesMax { get; init; } = DefaultClosedFolderBytes;
 
     /// <summary>Each shard's equal share of the limit. The shards have about the same number of mailboxes.</summary>
     internal int AliveMaxOfShard => Math.Max((AliveMax + ShardGroup.Count - 1) / ShardGroup.Count, 1);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Shared.Imap;
 using MailCluster.Shared.Sasl;
 
@@ -33,6 +34,9 @@ public sealed record ImapOptions(
     public int? MaxConnectionFromSingleIP { get; init; } = int.MaxValue;
 
     public int? MaxConnectionsPerUser { get; init; } = 32;
+
+    /// <summary>The size of the node's cache of closed folders, in bytes.</summary>
+    public long FolderCacheSize { get; init; } = MailboxOptions.DefaultClosedFolderBytes;
 
     private const long DefaultMessageSize = 36_700_160;
 
@@ -73,6 +77,10 @@ public sealed record ImapOptions(
             MaxConnectionsPerUser = reader.Limit("MaxConnectionsPerUser", 32, 1, int.MaxValue,
                 "The maximum number of concurrent IMAP sessions of one user, across all listeners and nodes. Further "
                 + "logins get NO [LIMIT]. Each mail client usually opens several sessions."),
+            FolderCacheSize = reader.Size("FolderCacheSize", MailboxOptions.DefaultClosedFolderBytes, 0, 1L << 40,
+                "How much memory this node uses for the message lists of closed folders, at 72 bytes per message. "
+                + "Webmail selects a folder again for each click, and a cached folder need not be read again. In a "
+                + "full cache, one mailbox keeps at most a quarter. 0 turns the cache off."),
         };
     }
 }

@@ -169,7 +169,7 @@ internal static class Composition
         }
 
         services.AddAccounts(options, cluster);
-        services.AddMailboxes(cluster);
+        services.AddMailboxes(options.Imap, cluster);
         services.AddIntake(options, cluster);
         RemoteMail.Add(services, options, cluster, tenants);
         services.AddQuotas(options.Quota);

@@ -19,7 +19,7 @@ namespace MailCluster.Frontend.Wiring;
 /// <summary>Registers mailboxes, quotas, sharing, IMAP metadata, the expiry of folders, and archives.</summary>
 internal static class MailboxServices
 {
-    public static void AddMailboxes(this IServiceCollection services, ClusterNode? cluster)
+    public static void AddMailboxes(this IServiceCollection services, ImapOptions imap, ClusterNode? cluster)
     {
         if (cluster is null)
         {
@@ -32,7 +32,8 @@ internal static class MailboxServices
             services.AddSingleton(provider => new Maildrops(provider.GetRequiredService<MailboxRegion>()));
         }
 
-        services.AddSingleton(MailboxOptions.OfNode).AddSingleton<MailboxMetrics>();
+        services.AddSingleton(MailboxOptions.OfNode with { ClosedFolderBytesMax = imap.FolderCacheSize });
+        services.AddSingleton<MailboxMetrics>();
         services.AddSingleton(provider => new MailboxRegion(
             provider.GetRequiredService<ShardActors>(), provider.GetRequiredService<IMailStore>().Mailboxes,
             provider.GetRequiredService<IMailStore>().Committer, provider.GetRequiredService<MailboxOptions>(),

@@ -12,18 +12,13 @@ namespace MailCluster.Actors.Mailboxes.Folders;
 /// </summary>
 public sealed partial class OpenFolders : IDisposable
 {
-    /// <summary>
-    /// The maximum total number of messages in the cached views of closed folders. Each takes 72 bytes.
-    /// </summary>
-    private const int ClosedMessagesMax = 128 * 1024;
-
     /// <summary>Counting a larger view costs more than reading the folder's counts from the store.</summary>
     private const int CountedInMemoryMax = 4096;
 
     private const int SelectedNamesMax = 64 * 1024;
 
     private readonly Lock _gate = new();
-    private readonly ClosedViews _closed = new(ClosedMessagesMax);
+    private readonly ClosedViews _closed;
     private readonly Dictionary<MailboxId, List<OpenFolder>> _open = [];
     private readonly IFolderStore _store;
     private readonly MailboxRegion _region;
@@ -37,6 +32,7 @@ public sealed partial class OpenFolders : IDisposable
     {
         _store = store;
         _region = region;
+        _closed = new(region.Options.ClosedFolderBytesMax, region.Time);
         _selected = new(SelectedNamesMax, TimeSpan.FromDays(1), region.Time);
         _changes = new SplitChanges(store, region.Options, region.ChangeAsync);
         _subscriptions = region.Relay is { } relay ? new FolderSubscriptions(relay, FoldersOf) : null;
