@@ -13,7 +13,11 @@ internal abstract class ReadWork
     /// <summary>The wait of the command that has asked for the read.</summary>
     public WaitScope Wait { get; set; }
 
+    /// <summary>Reads, and keeps the result. This may take long.</summary>
     public abstract void Run(Database database);
+
+    /// <summary>Passes the result of <see cref="Run"/> to the caller.</summary>
+    public abstract void Complete();
 
     public abstract void Fail(Exception why);
 
@@ -27,13 +31,17 @@ internal sealed class ReadWork<TResult>(Func<Database, TResult> read, Cancellati
     private readonly TaskCompletionSource<TResult> _completion =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    private TResult _result = default!;
+
     public Task<TResult> Completion => _completion.Task;
 
     public override void Run(Database database)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        _completion.TrySetResult(read(database));
+        _result = read(database);
     }
+
+    public override void Complete() => _completion.TrySetResult(_result);
 
     public override void Fail(Exception why) => _completion.TrySetException(Translate(why));
 }
@@ -43,15 +51,17 @@ internal sealed class ContinuedRead<TResult>(
     Func<Database, TResult> read, Action<Action> run, CancellationToken cancellationToken) : ReadWork
 {
     private readonly TaskCompletionSource<TResult> _completion = new();
+    private TResult _result = default!;
 
     public Task<TResult> Completion => _completion.Task;
 
     public override void Run(Database database)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var result = read(database);
-        run(() => _completion.SetResult(result));
+        _result = read(database);
     }
+
+    public override void Complete() => run(() => _completion.SetResult(_result));
 
     public override void Fail(Exception why) => ThreadPool.UnsafeQueueUserWorkItem(
         fault => _completion.TrySetException(fault), Translate(why), preferLocal: false);
@@ -65,6 +75,7 @@ internal sealed class BodyRead(BodyReadPool pool) : ReadWork, IValueTaskSource<i
     private long _number;
     private long _body;
     private long _offset;
+    private int _count;
     private ReadOnlyMemory<MessageEntry> _ahead;
     private Memory<byte> _destination;
     private CancellationToken _cancellationToken;
@@ -99,14 +110,16 @@ internal sealed class BodyRead(BodyReadPool pool) : ReadWork, IValueTaskSource<i
         _cancellationToken.ThrowIfCancellationRequested();
         if (!_ahead.IsEmpty)
         {
-            _core.SetResult(BodyReader.ReadAhead(database, _mailbox, _ahead.Span, _destination.Span));
+            _count = BodyReader.ReadAhead(database, _mailbox, _ahead.Span, _destination.Span);
             return;
         }
 
-        _core.SetResult(_mailbox == 0
+        _count = _mailbox == 0
             ? BodyReader.Read(database, _body, _offset, _destination.Span)
-            : BodyReader.ReadMessage(database, _mailbox, _number, _body, _destination.Span));
+            : BodyReader.ReadMessage(database, _mailbox, _number, _body, _destination.Span);
     }
+
+    public override void Complete() => _core.SetResult(_count);
 
     public override void Fail(Exception why) => _core.SetException(Translate(why));
 

@@ -8,9 +8,17 @@ namespace MailCluster.Storage.Sqlite;
 /// Runs reads on a few dedicated threads with one connection each. A read can block on the disk, which a thread pool
 /// thread must not do.
 /// </summary>
+/// <remarks>
+/// Waking a thread costs as much as a short read, so a reader that is awake handles a few reads in a row. Its current
+/// read may be long, though. While reads are left to a busy reader, an idle one is therefore on standby: it sleeps with
+/// a timeout, and then takes what is still queued.
+/// </remarks>
 internal sealed class Readers : IDisposable
 {
     private const int QueuedPerWake = 3;
+
+    /// <summary>The longest time that a read waits behind another while a reader is idle.</summary>
+    private const int StandbyMilliseconds = 2;
 
     private readonly object _gate = new();
     private readonly Queue<ReadWork> _queue = [];
@@ -18,8 +26,19 @@ internal sealed class Readers : IDisposable
     private readonly int _waitingMax;
     private readonly ILogger _log;
     private readonly StorageMetrics _metrics;
-    private readonly Stack<AutoResetEvent> _idle = [];
+
+    /// <summary>The sleeping readers. The last is woken first, because its cache is warmest.</summary>
+    private readonly List<AutoResetEvent> _idle = [];
     private bool _closed;
+
+    /// <summary>The idle reader that sleeps with a timeout, if any.</summary>
+    private AutoResetEvent? _standby;
+
+    /// <summary>A read has been left to a busy reader since the last standby began.</summary>
+    private bool _needsStandby;
+
+    /// <summary>The number of readers that are in the middle of a read. It is lowered without the lock.</summary>
+    private int _busy;
 
     /// <summary>The reader thread that is running a caller's code for <see cref="AskAndContinue"/>, if any.</summary>
     private Thread? _lent;
@@ -77,7 +96,7 @@ internal sealed class Readers : IDisposable
         lock (_gate)
         {
             _closed = true;
-            while (_idle.TryPop(out var wake))
+            while (TakeIdle() is { } wake)
             {
                 _ = wake.Set();
             }
@@ -140,36 +159,83 @@ internal sealed class Readers : IDisposable
             }
 
             _queue.Enqueue(work);
-
-            // Waking a thread costs as much as a read, so a reader that is awake handles a few reads in a row. A longer
-            // queue may mean that it is blocked on the disk. The most recent reader is woken first because its cache is
-            // warmest. A lent reader counts as awake only for the caller that it is running.
-            var away = _lent is null || _lent == Thread.CurrentThread ? 0 : 1;
-            var isNoReaderAwake = _idle.Count + away == _threads.Count;
-            if (isNoReaderAwake || _queue.Count > QueuedPerWake)
-            {
-                _ = _idle.TryPop(out wake);
-            }
-
+            wake = ChooseReaderToWake();
             return true;
         }
     }
 
+    /// <summary>Returns the reader that must be woken for the queued reads, if any. The caller has the lock.</summary>
+    private AutoResetEvent? ChooseReaderToWake()
+    {
+        // A lent reader counts as awake only for the caller that it is running.
+        var away = _lent is null || _lent == Thread.CurrentThread ? 0 : 1;
+        var awake = _threads.Count - _idle.Count - away;
+        var waitsForBusyReader = _queue.Count > awake - Volatile.Read(ref _busy);
+        if (!waitsForBusyReader)
+        {
+            return null;
+        }
+
+        if (awake == 0)
+        {
+            return TakeIdle();
+        }
+
+        _needsStandby = true;
+        return _standby is null || _queue.Count > QueuedPerWake ? TakeIdle() : null;
+    }
+
+    private AutoResetEvent? TakeIdle()
+    {
+        if (_idle is not [.., var wake])
+        {
+            return null;
+        }
+
+        LeaveIdle(wake);
+        return wake;
+    }
+
+    private void LeaveIdle(AutoResetEvent wake)
+    {
+        _ = _idle.Remove(wake);
+        if (_standby == wake)
+        {
+            _standby = null;
+        }
+    }
+
+    /// <summary>Lists a reader as idle, and returns how many milliseconds it may sleep.</summary>
+    private int EnterIdle(AutoResetEvent wake)
+    {
+        if (!_needsStandby || _standby is not null)
+        {
+            _idle.Add(wake);
+            return Timeout.Infinite;
+        }
+
+        _needsStandby = false;
+        _standby = wake;
+        _idle.Insert(0, wake);
+        return StandbyMilliseconds;
+    }
+
     private void Run(Database database)
     {
-        // Not disposed, because a thread that popped it from the idle stack may set it after this one has exited.
+        // Not disposed, because a thread that took it from the idle list may set it after this one has exited.
         var wake = new AutoResetEvent(false);
         using (database)
         {
             while (Next(wake) is { } work)
             {
-                // A pooled read may have its next caller before Run returns.
+                // A pooled read may have its next caller before Complete returns.
                 using var wait = work.Wait;
                 work.Wait = default;
                 _metrics.Reads.Add(1);
                 try
                 {
-                    work.Run(database);
+                    Read(work, database);
+                    work.Complete();
                 }
                 catch (OperationCanceledException cancelled)
                 {
@@ -185,27 +251,52 @@ internal sealed class Readers : IDisposable
         }
     }
 
+    private void Read(ReadWork work, Database database)
+    {
+        try
+        {
+            work.Run(database);
+        }
+        finally
+        {
+            // The caller often queues its next read before this thread is back at the queue. That needs no standby.
+            Interlocked.Decrement(ref _busy);
+        }
+    }
+
     private ReadWork? Next(AutoResetEvent wake)
     {
         while (true)
         {
+            ReadWork? work;
+            AutoResetEvent? helper = null;
+            var timeout = 0;
             lock (_gate)
             {
-                if (_queue.TryDequeue(out var work))
+                // After a timeout, this reader is still listed as idle.
+                LeaveIdle(wake);
+                if (_queue.TryDequeue(out work))
                 {
-                    return work;
+                    Interlocked.Increment(ref _busy);
+                    helper = ChooseReaderToWake();
                 }
-
-                if (_closed)
+                else if (_closed)
                 {
                     return null;
                 }
-
-                // The thread that wakes this reader pops it from the stack.
-                _idle.Push(wake);
+                else
+                {
+                    timeout = EnterIdle(wake);
+                }
             }
 
-            _ = wake.WaitOne();
+            if (work is not null)
+            {
+                _ = helper?.Set();
+                return work;
+            }
+
+            _ = wake.WaitOne(timeout);
         }
     }
 }
