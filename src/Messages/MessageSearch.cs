@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using MailCluster.Actors.Runtime;
+using MailCluster.Actors.Fairness;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
@@ -26,8 +26,6 @@ internal sealed class MessageSearch(
     /// Up to this many messages are read without the index, whose cost grows with the mailbox's size.
     /// </summary>
     internal int FewMessages { get; init; } = 8;
-
-    public KeyedSlots<TenantId> Slots { get; } = new(SearchTurn.SlotsPerTenant);
 
     /// <param name="make">
     /// Builds a result from a message's index in the view and the content that was read. For a header search, that may
@@ -71,7 +69,7 @@ internal sealed class MessageSearch(
                     : ReadTextsAsync(view, some, depth, ahead, skipsUnreadable);
                 await foreach (var (index, text) in texts)
                 {
-                    await deadline.TakeTurnAsync().ConfigureAwait(false);
+                    await WorkTurn.TakeAsync().ConfigureAwait(false);
                     if (keys.Matches(view, index, deadline.Guard(text)))
                     {
                         found.Add(make(index, text));
@@ -102,7 +100,7 @@ internal sealed class MessageSearch(
         {
             if (index % MessagesPerCheck == 0)
             {
-                await deadline.TakeTurnAsync().ConfigureAwait(false);
+                await WorkTurn.TakeAsync().ConfigureAwait(false);
                 deadline.Check();
             }
 

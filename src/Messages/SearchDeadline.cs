@@ -1,25 +1,27 @@
+using MailCluster.Actors.Fairness;
 using MailCluster.Shared.Imap;
 
 namespace MailCluster.Messages;
 
-/// <summary>Stops a SEARCH, SORT or THREAD that takes too long, or whose client has disconnected.</summary>
+/// <summary>
+/// Stops a SEARCH, SORT or THREAD that takes too long, or whose client has disconnected. The time in which it waits for
+/// its turn counts only after a disconnect (invariant I20).
+/// </summary>
 /// <param name="gone">Cancelled when the client has closed its side of the connection.</param>
-internal sealed class SearchDeadline(TimeProvider time, SearchTurn turn, CancellationToken gone)
+internal sealed class SearchDeadline(TimeProvider time, CancellationToken gone)
 {
     public static readonly TimeSpan TimeMax = TimeSpan.FromMinutes(2);
 
     /// <summary>The limit after a half-close: a script may close its side and still read the responses.</summary>
     private static readonly TimeSpan TimeMaxAfterDisconnect = TimeSpan.FromSeconds(2);
 
-    private readonly long _started = time.GetTimestamp();
-
-    /// <inheritdoc cref="SearchTurn.RenewAsync"/>
-    public ValueTask TakeTurnAsync() => turn.RenewAsync();
+    private readonly TurnStopwatch _stopwatch = new(time);
 
     /// <exception cref="TimeoutException">The deadline has passed.</exception>
     public void Check()
     {
-        if (time.GetElapsedTime(_started) > (gone.IsCancellationRequested ? TimeMaxAfterDisconnect : TimeMax))
+        var isAbandoned = gone.IsCancellationRequested && _stopwatch.Elapsed > TimeMaxAfterDisconnect;
+        if (isAbandoned || _stopwatch.Worked > TimeMax)
         {
             throw new TimeoutException("The search exceeded its time limit.");
         }

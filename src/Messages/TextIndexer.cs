@@ -1,4 +1,6 @@
 using MailCluster.Actors.ColdMail;
+using MailCluster.Actors.Diagnosis.Timing;
+using MailCluster.Actors.Fairness;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
 using MailCluster.Shared.Imap;
@@ -51,7 +53,7 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, FolderUse
                 return;
             }
 
-            _backlogs.Enqueue(new(mailbox, folder, new(some.Take(count))));
+            _backlogs.Enqueue(new(mailbox, folder, new(some.Take(count)), CommandWaits.Current?.Fork()));
             if (_backlogs.Count == 1)
             {
                 Working = RunAsync(_backlogs.Peek());
@@ -94,8 +96,12 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, FolderUse
     /// <summary>Indexes one batch. Returns false if the folder is finished or its indexing was abandoned.</summary>
     private async Task<bool> IndexSomeAsync(Backlog backlog)
     {
+        CommandWaits.Current = backlog.Work;
         try
         {
+            // The other folders wait for this batch, so it queues for its user's turn only once.
+            await WorkTurn.TakeAsync().ConfigureAwait(false);
+            using var held = WorkTurn.HoldLock();
             var texts = await ReadSomeAsync(backlog).ConfigureAwait(false);
 
             // Indexing can go on long after its search. The expiry must start again after the last write.
@@ -114,6 +120,10 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, FolderUse
             MessagesLog.IndexingFault(log, fault);
             return false;
         }
+        finally
+        {
+            backlog.Work?.Turn?.Release();
+        }
     }
 
     private async Task<List<IndexedText>> ReadSomeAsync(Backlog backlog)
@@ -124,6 +134,7 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, FolderUse
         {
             for (int at = 0, terms = 0; at < next.Length && terms < TermsPerWrite; at++)
             {
+                await WorkTurn.TakeAsync().ConfigureAwait(false);
                 var message = backlog.Messages.Dequeue();
                 var wanted = next.Skip(at).Select(
                     static each => new BodyBeginning(each.Body, (int)Math.Min(each.Octets, int.MaxValue)));
@@ -159,7 +170,8 @@ internal sealed class TextIndexer(IBodyStore bodies, ITextIndex index, FolderUse
         }
     }
 
-    private sealed record Backlog(MailboxId Mailbox, FolderId Folder, Queue<FolderMessage> Messages)
+    /// <param name="Work">Charges the indexing to the user who has searched.</param>
+    private sealed record Backlog(MailboxId Mailbox, FolderId Folder, Queue<FolderMessage> Messages, CommandWaits? Work)
     {
         /// <summary>The count of the messages after the last write, for other threads to read under the lock.</summary>
         public int Waiting { get; set; } = Messages.Count;

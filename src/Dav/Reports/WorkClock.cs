@@ -1,3 +1,4 @@
+using MailCluster.Actors.Fairness;
 using MailCluster.Dav.Http;
 using MailCluster.Dav.Xml;
 
@@ -5,7 +6,7 @@ namespace MailCluster.Dav.Reports;
 
 /// <summary>
 /// Adds up the time that one request spends on evaluating items, without the time for the store and the client. A long
-/// request regularly gives its thread to others.
+/// request takes turns with other users between its items.
 /// </summary>
 internal sealed class WorkClock(DavRequest request)
 {
@@ -16,22 +17,16 @@ internal sealed class WorkClock(DavRequest request)
     /// <summary>A search through 100,000 ordinary events takes a few seconds.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromSeconds(20);
 
-    private static readonly TimeSpan Slice = TimeSpan.FromMilliseconds(10);
-
     private TimeSpan _spent;
-    private TimeSpan _nextPause = Slice;
 
     public bool IsUsedUp => _spent > Longest;
 
     public long Start() => request.Services.Time.GetTimestamp();
 
-    public async ValueTask StopAsync(long start)
+    public ValueTask StopAsync(long start)
     {
-        if ((_spent += request.Services.Time.GetElapsedTime(start)) > _nextPause)
-        {
-            _nextPause = _spent + Slice;
-            request.Aborted.ThrowIfCancellationRequested();
-            await Task.Yield();
-        }
+        _spent += request.Services.Time.GetElapsedTime(start);
+        request.Aborted.ThrowIfCancellationRequested();
+        return WorkTurn.TakeAsync();
     }
 }

@@ -16,6 +16,8 @@ public sealed record NodeOptions(string Name, string DataDirectory, string? Adve
 
     internal TimeSpan JobDelay { get; init; }
 
+    internal bool TakesTurns { get; init; }
+
     internal static NodeOptions Read(OptionReader reader, string hostName)
     {
         var name =
@@ -49,6 +51,9 @@ public sealed record NodeOptions(string Name, string DataDirectory, string? Adve
             JobDelay = reader.Duration("JobDelay", TimeSpan.FromMinutes(3), TimeSpan.Zero, TimeSpan.FromMinutes(15),
                 "How much later a new node starts the background jobs that can wait (see jobs.md). A job is delayed "
                 + "by at most three of its intervals."),
+            TakesTurns = reader.Flag("Fairness", true,
+                "Lets the busiest users and tenants wait while others have work (see diagnosis.md). If false, each "
+                + "session gets the same share."),
         };
     }
 

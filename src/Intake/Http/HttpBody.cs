@@ -1,5 +1,6 @@
 using System.Buffers;
 using MailCluster.Actors.Diagnosis.Timing;
+using MailCluster.Actors.Fairness;
 using Microsoft.AspNetCore.Http;
 
 namespace MailCluster.Intake.Http;
@@ -28,6 +29,7 @@ internal static class HttpBody
                     return null;
                 }
 
+                WorkTurn.ChargeOctets(part.Length);
                 if (earlier is null && result.IsCompleted)
                 {
                     return part.ToArray();

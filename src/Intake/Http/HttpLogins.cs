@@ -62,7 +62,7 @@ internal sealed class HttpLogins(
     {
         using var wait = CommandWaits.Begin(WaitKind.Password);
         var result = await FindUserAsync(http);
-        HttpCommand.Of(http).User = result.User;
+        await HttpCommand.Of(http).BeginAsAsync(result.User);
         return result;
     }
 

@@ -1,5 +1,6 @@
 using System.Text;
 using MailCluster.Actors.Diagnosis.Timing;
+using MailCluster.Actors.Fairness;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using MailCluster.Jmap.Core;
@@ -82,9 +83,14 @@ internal sealed class BlobFeature(BlobFinder finder, BlobUploads uploads, JmapSe
         for (; hasChunk; hasChunk = start < end && await chunks.MoveNextAsync())
         {
             var count = (int)Math.Min(chunks.Current.Length, end - start);
-            using var wait = CommandWaits.Begin(WaitKind.Client);
-            await http.Response.Body.WriteAsync(chunks.Current[..count], http.RequestAborted);
+            using (CommandWaits.Begin(WaitKind.Client))
+            {
+                await http.Response.Body.WriteAsync(chunks.Current[..count], http.RequestAborted);
+            }
+
             start += count;
+            WorkTurn.ChargeOctets(count);
+            await WorkTurn.TakeAsync();
         }
     }
 

@@ -1,4 +1,5 @@
 using MailCluster.Actors;
+using MailCluster.Actors.Fairness;
 using MailCluster.Actors.Storage;
 using MailCluster.Intake.Http;
 
@@ -18,6 +19,7 @@ internal sealed class CallRunner(JmapFeatures features, JmapMetrics metrics, Tim
         var responses = new List<Invocation>();
         for (var next = 0; next < calls.Length; next++)
         {
+            await WorkTurn.TakeAsync();
             request.Aborted.ThrowIfCancellationRequested();
 
             // This is null unless the client saves a draft in two calls, which must then run as one.

@@ -1,4 +1,5 @@
 using System.Buffers;
+using MailCluster.Actors.Fairness;
 using MailCluster.Actors.Storage;
 using MailCluster.Messages;
 using MailCluster.Messages.Stored;
@@ -88,6 +89,7 @@ internal sealed class EmailContents(IMailStore store, MessageCache cache)
         var (ahead, window) = (new TextsAhead(store.Bodies, (int)shared), (byte[]?)null);
         for (var (index, goesOn) = (0, true); index < rows.Count && goesOn; index++)
         {
+            await WorkTurn.TakeAsync();
             cancellationToken.ThrowIfCancellationRequested();
             var (row, octets) = (rows[index], wanted[index].Octets);
             try

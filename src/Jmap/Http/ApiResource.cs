@@ -1,5 +1,6 @@
 using System.Text.Json;
 using MailCluster.Actors.Diagnosis.Timing;
+using MailCluster.Actors.Fairness;
 using MailCluster.Actors.Storage;
 using MailCluster.Intake.Http;
 using MailCluster.Jmap.Core;
@@ -97,6 +98,7 @@ internal sealed class ApiResource(CallRunner calls, SessionResource session)
     {
         if (writer.BytesPending + http.Response.BodyWriter.UnflushedBytes > BufferedBytesMax)
         {
+            WorkTurn.ChargeOctets(writer.BytesPending + http.Response.BodyWriter.UnflushedBytes);
             using var wait = CommandWaits.Begin(WaitKind.Client);
             await writer.FlushAsync(http.RequestAborted);
             _ = await http.Response.BodyWriter.FlushAsync(http.RequestAborted);

@@ -48,6 +48,9 @@ internal sealed class PushFeature(
     private async ValueTask<Problem?> ServeEventsAsync(JmapRequest request, string[] path)
     {
         using var wait = CommandWaits.Begin(WaitKind.Client);
+
+        // Incoming mail wakes the stream, so its user does not pay for it (invariant I20).
+        CommandWaits.Current?.Turn = null;
         return await streams.ServeAsync(request, path);
     }
 

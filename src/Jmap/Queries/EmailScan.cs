@@ -1,4 +1,5 @@
 using MailCluster.Actors.ColdMail;
+using MailCluster.Actors.Fairness;
 using MailCluster.Actors.Mailboxes.Access;
 using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Jmap.Emails;
@@ -24,7 +25,7 @@ internal sealed class EmailScan(
 
     public async ValueTask TakeTurnAsync()
     {
-        await deadline.TakeTurnAsync();
+        await WorkTurn.TakeAsync();
         deadline.Check();
     }
 

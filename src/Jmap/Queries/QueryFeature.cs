@@ -1,4 +1,5 @@
 using MailCluster.Actors.ColdMail;
+using MailCluster.Actors.Fairness;
 using MailCluster.Actors.Storage;
 using MailCluster.Jmap.Core;
 using MailCluster.Jmap.Emails;
@@ -142,8 +143,8 @@ internal sealed class QueryFeature(
     /// </summary>
     private async ValueTask<MethodResult> ListChangesAsync(JmapCall call)
     {
-        var start = time.GetTimestamp();
-        for (var attempt = 1; attempt <= ComparisonsMax && time.GetElapsedTime(start) < RetryTime; attempt++)
+        var stopwatch = new TurnStopwatch(time);
+        for (var attempt = 1; attempt <= ComparisonsMax && stopwatch.Worked < RetryTime; attempt++)
         {
             var asked = new QueryChangesCall(call);
             var query = new EmailQuery(call, asked);
@@ -174,8 +175,7 @@ internal sealed class QueryFeature(
 
         var account = await call.OpenAccountAsync(withCounts: asked is QueryChangesCall && query.UsesKeywords);
         using var share = query.IsListing ? null : new BulkReads(call.Request.User.Tenant);
-        using var turn = new SearchTurn(search.Slots, call.Request.User.Tenant, time);
-        var deadline = new SearchDeadline(time, turn, call.Request.Aborted);
+        var deadline = new SearchDeadline(time, call.Request.Aborted);
         var answers = new SearchAnswers(search, store.Tenants, account.Owner, deadline);
         try
         {

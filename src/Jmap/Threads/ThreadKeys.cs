@@ -1,3 +1,4 @@
+using MailCluster.Actors.Fairness;
 using MailCluster.Actors.Mailboxes.JmapIndex;
 using MailCluster.Actors.Storage;
 using MailCluster.Messages;
@@ -25,13 +26,14 @@ internal sealed class ThreadKeys(MessageSearch search, MessageCache cache, IMail
             await CacheNewMailAsync(messages);
         }
 
-        using var turn = new SearchTurn(search.Slots, tenant, time);
+        // The mailbox's other requests wait for its index meanwhile.
+        using var held = WorkTurn.HoldLock();
         try
         {
             // A message with a lasting fault gets a thread of its own, or it would close the whole account for a day.
             var found = await search.FindAsync(
                 new([]), new(default, default, default, default, [], messages), null,
-                (index, text) => KeysOf(messages[index], text!), new(time, turn, CancellationToken.None),
+                (index, text) => KeysOf(messages[index], text!), new(time, CancellationToken.None),
                 SearchDepth.Header, skipsUnreadable: true);
             return found.SelectMany(static keys => keys).ToLookup(static one => one.Body, static one => one.Key);
         }

@@ -149,7 +149,7 @@ public sealed class SearchTests
         SearchKey key = readsText ? new SearchKey.Or(slow, new SearchKey.Contains("hello", WithHeader: false)) : slow;
 
         await Assert.ThrowsAsync<TimeoutException>(
-            () => FindAsync(new([key]), view, deadline: new(time, Turn(), new CancellationToken(isGone))));
+            () => FindAsync(new([key]), view, deadline: new(time, new CancellationToken(isGone))));
         Assert.Equal(TimeSpan.FromSeconds(seconds), time.Now);
     }
 
@@ -264,7 +264,7 @@ public sealed class SearchTests
         var cache = new MessageCache(_kept, writer, TimeProvider.System);
         var answers = new SearchAnswers(
             new MessageSearch(_bodies, cache, _index, indexer, NullLogger.Instance), new IndexingTenants(), new(1),
-            new(new ManualTime(), Turn(), default));
+            new(new ManualTime(), default));
         var spam = new SearchKey.Field("X-Spam-Flag", "YES");
         Assert.Equal([7, 8], await AnswerAsync(spam));
         Assert.Equal(0, _index.Count);
@@ -295,8 +295,6 @@ public sealed class SearchTests
         }
     }
 
-    private static SearchTurn Turn() => new(new(1), default, TimeProvider.System);
-
     /// <summary>
     /// Searches as a freshly started node would, and then finishes the indexing that the search requested.
     /// </summary>
@@ -314,7 +312,7 @@ public sealed class SearchTests
         };
         var found = await search.FindAsync(
             keys, view, isIndexed ? new MailboxId(1) : null, static (place, _) => place,
-            deadline ?? new(TimeProvider.System, Turn(), default));
+            deadline ?? new(TimeProvider.System, default));
         await indexer.Working;
         return found;
     }

@@ -33,8 +33,7 @@ public sealed class SortKeyCacheTests
 
         async Task AssertSortedAsync(FolderMessage[] messages)
         {
-            using var turn = new SearchTurn(search.Slots, default, time);
-            var answer = await new SearchAnswers(search, new IndexingTenants(), new(1), new(time, turn, default))
+            var answer = await new SearchAnswers(search, new IndexingTenants(), new(1), new(time, default))
                 .AnswerAsync(new ImapEffect.Sort(
                     new([]), StoredMessages.View(messages), [new(SortField.Subject, true), new(SortField.Size, true)]));
             Assert.Equal(

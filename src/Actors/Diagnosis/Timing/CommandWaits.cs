@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using MailCluster.Actors.Fairness;
 
 namespace MailCluster.Actors.Diagnosis.Timing;
 
@@ -12,7 +13,8 @@ internal sealed class CommandWaits(NodePauses pauses, long start)
     /// <summary>A large FETCH waits thousands of times, and only the first waits get a span.</summary>
     private const int SpansMax = 50;
 
-    private static readonly AsyncLocal<CommandWaits?> s_current = new();
+    private static readonly AsyncLocal<CommandWaits?> s_current =
+        new(static change => WorkMeter.SetCommand(change.CurrentValue?.Turn));
 
     private readonly Lock _gate = new();
     private ByKind<TimeSpan> _times;
@@ -27,6 +29,20 @@ internal sealed class CommandWaits(NodePauses pauses, long start)
     {
         get => s_current.Value;
         set => s_current.Value = value;
+    }
+
+    /// <summary>Null while nobody pays for the command, and after its end.</summary>
+    public WorkTurn? Turn
+    {
+        get;
+        set
+        {
+            field = value;
+            if (Current == this)
+            {
+                WorkMeter.SetCommand(value);
+            }
+        }
     }
 
     /// <summary>The command's span, or null if it is not traced.</summary>
@@ -64,6 +80,9 @@ internal sealed class CommandWaits(NodePauses pauses, long start)
     public static ValueTask<T> TimeAsync<T>(WaitKind kind, ValueTask<T> operation) =>
         operation.IsCompleted || Current is null ? operation : WaitAsync(kind, operation);
 
+    /// <summary>Returns an instance for work that goes on in the background, and that the same user pays for.</summary>
+    public CommandWaits Fork() => new(pauses, pauses.Time.GetTimestamp()) { Turn = Turn?.Fork() };
+
     /// <summary>Begins a wait for the client, or ends it.</summary>
     public void SetWaitingForClient(bool isWaiting)
     {
@@ -78,6 +97,7 @@ internal sealed class CommandWaits(NodePauses pauses, long start)
     /// <returns>The command's duration, which excludes waits for the client.</returns>
     public TimeSpan End()
     {
+        Turn = null;
         lock (_gate)
         {
             CountTime();
@@ -124,6 +144,12 @@ internal sealed class CommandWaits(NodePauses pauses, long start)
 
     private WaitScope BeginWait(WaitKind kind, WaitTarget target)
     {
+        if (kind is WaitKind.Client or WaitKind.ObjectStore or WaitKind.Filter)
+        {
+            // These waits take nothing from other users, so the part gives up its slot.
+            Turn?.Release();
+        }
+
         long now;
         bool isTraced;
         lock (_gate)
@@ -162,8 +188,13 @@ internal sealed class CommandWaits(NodePauses pauses, long start)
         var now = pauses.Time.GetTimestamp();
         var paused = kind == WaitKind.Client ? TimeSpan.Zero : pauses.Within(_countedUntil, now);
         _times[(int)WaitKind.Paused] += paused;
-        _times[(int)kind] += pauses.Time.GetElapsedTime(_countedUntil, now) - paused;
+        var time = pauses.Time.GetElapsedTime(_countedUntil, now) - paused;
+        _times[(int)kind] += time;
         _countedUntil = now;
+        if (kind is WaitKind.Database or WaitKind.Owner)
+        {
+            Turn?.AddDatabaseTime(time);
+        }
     }
 
     [InlineArray(WaitKinds.Count)]

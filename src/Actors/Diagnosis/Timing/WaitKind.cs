@@ -23,6 +23,9 @@ internal enum WaitKind : byte
     Database,
     ObjectStore,
 
+    /// <summary>The user is among the busiest, and other work goes first (invariant I20).</summary>
+    Turn,
+
     /// <summary>This node did not run. See <see cref="NodePauses"/>.</summary>
     Paused,
 
@@ -43,6 +46,7 @@ internal static class WaitKinds
         WaitKind.Owner => "owner",
         WaitKind.Database => "database",
         WaitKind.ObjectStore => "objects",
+        WaitKind.Turn => "turn",
         WaitKind.Paused => "paused",
         WaitKind.Client => "client",
         _ => "other",

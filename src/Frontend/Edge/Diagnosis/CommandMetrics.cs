@@ -31,7 +31,7 @@ internal sealed class CommandMetrics
         _time = meter.CreateCounter<double>(
             "mailcluster.command.time", "s",
             "Time that commands took, by protocol and by the cause: password, filter, limits, owner, database, "
-            + "objects, paused or other.")
+            + "objects, turn, paused or other.")
             .WithSeries(("protocol", Protocols), ("cause", causes));
         _slow = meter.CreateCounter<long>(
             "mailcluster.commands.slow", "{command}",

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using MailCluster.Actors;
 using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Diagnosis.Timing;
+using MailCluster.Actors.Fairness;
 using MailCluster.Actors.Runtime;
 using MailCluster.Frontend.Options;
 
@@ -19,7 +20,7 @@ internal sealed class CommandRecorder(
 
     /// <summary>Begins to count the waits of a command, and starts its span if it is sampled.</summary>
     /// <param name="start">The timestamp at which the command began.</param>
-    public CommandWaits BeginWaits(long start)
+    public CommandWaits BeginWaits(long start, WorkTurn? turn = null)
     {
         var span = MailSpans.Begin("command", default, ActivityKind.Server);
         if (span is { Recorded: false })
@@ -28,7 +29,7 @@ internal sealed class CommandRecorder(
             span = null;
         }
 
-        return new(pauses, start) { Span = span };
+        return new(pauses, start) { Span = span, Turn = turn };
     }
 
     public void Record(in EndedCommand command)

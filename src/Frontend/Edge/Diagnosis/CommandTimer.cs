@@ -1,4 +1,5 @@
 using MailCluster.Actors.Diagnosis.Timing;
+using MailCluster.Actors.Fairness;
 using MailCluster.Frontend.Edge.Sessions;
 
 namespace MailCluster.Frontend.Edge.Diagnosis;
@@ -11,6 +12,7 @@ namespace MailCluster.Frontend.Edge.Diagnosis;
 internal struct CommandTimer
 {
     private CommandWaits? _waits;
+    private WorkTurn? _turn;
     private long _start;
 
     /// <summary>The number of commands that are being timed. It is 0 until a line has been taken.</summary>
@@ -21,6 +23,17 @@ internal struct CommandTimer
     private bool _isExcused;
     private bool _isUnread;
     private bool _isWaitingForClient;
+
+    /// <summary>Who pays for the session's work from now on, or null for nobody.</summary>
+    public WorkTurn? Turn
+    {
+        readonly get => _turn;
+        set
+        {
+            _turn = value;
+            _waits?.Turn = value;
+        }
+    }
 
     /// <summary>Starts the clock before a command's first line is taken, if the login must be checked first.</summary>
     public void Prepare(CommandRecorder recorder)
@@ -67,7 +80,7 @@ internal struct CommandTimer
     {
         if (_isRunning)
         {
-            _waits ??= recorder.BeginWaits(_start);
+            _waits ??= recorder.BeginWaits(_start, _turn);
             CommandWaits.Current = _waits;
         }
     }
@@ -89,7 +102,7 @@ internal struct CommandTimer
         if (_isRunning)
         {
             _isWaitingForClient = true;
-            _waits ??= recorder.BeginWaits(_start);
+            _waits ??= recorder.BeginWaits(_start, _turn);
             _waits.SetWaitingForClient(true);
         }
     }
@@ -134,7 +147,7 @@ internal struct CommandTimer
             Count = _count,
             Waits = _waits,
         };
-        this = default;
+        this = new() { _turn = _turn };
         CommandWaits.Current = null;
         if (command.Count > 0)
         {

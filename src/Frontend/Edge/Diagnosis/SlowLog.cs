@@ -28,13 +28,14 @@ internal sealed partial class SlowLog(
             return;
         }
 
+        var other = command.TimeOf(WaitKind.Other) + command.TimeOf(WaitKind.Turn);
         Slow(
             log, command.Protocol, command.Name, Seconds(command.Duration), command.Cause.Name(),
             NameOf(command.Waits?.Target ?? default), Seconds(command.TimeOf(WaitKind.Limits)),
             Seconds(command.TimeOf(WaitKind.Password)), Seconds(command.TimeOf(WaitKind.Owner)),
             Seconds(command.TimeOf(WaitKind.Database)), Seconds(command.TimeOf(WaitKind.ObjectStore)),
             Seconds(command.TimeOf(WaitKind.Filter)), Seconds(command.TimeOf(WaitKind.Paused)),
-            Seconds(command.TimeOf(WaitKind.Other)), command.ResultName, command.Waits?.Span?.TraceId.ToString() ?? "",
+            Seconds(other), command.ResultName, command.Waits?.Span?.TraceId.ToString() ?? "",
             sessions.Of(command.Connection), client, command.User?.TenantName ?? "", command.User?.Address ?? "");
     }
 

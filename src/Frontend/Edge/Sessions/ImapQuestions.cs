@@ -37,10 +37,9 @@ internal sealed class ImapQuestions(
     private async ValueTask<object?> SearchAsync(ImapEffect question)
     {
         using var share = new Actors.Storage.BulkReads(user.Tenant);
-        using var turn = new SearchTurn(services.Imap.Search.Slots, user.Tenant, services.Time);
         var owner = access.SelectedMailbox;
         var answers = new SearchAnswers(
-            services.Imap.Search, services.Store.Tenants, owner, new(services.Time, turn, connection.Gone));
+            services.Imap.Search, services.Store.Tenants, owner, new(services.Time, connection.Gone));
         services.Imap.Uses.Note(owner, question);
         var answer = await answers.AnswerAsync(question).ConfigureAwait(false);
         services.Imap.Uses.Note(owner, question);

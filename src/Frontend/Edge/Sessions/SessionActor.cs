@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net.Security;
 using Akka.Actor;
 using MailCluster.Actors.Diagnosis.Timing;
+using MailCluster.Actors.Fairness;
 using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Frontend.Options;
@@ -35,6 +36,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
     private Transfer _transfer;
     private ReplyFlush _replies;
     private CommandTimer _timer;
+    private SessionTurn _turn;
     private SessionTranscript? _transcript;
 
     /// <summary>The work that starts once all replies are sent: a delay, a TLS handshake or compression.</summary>
@@ -85,18 +87,30 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
     protected override void OnReceive(object message)
     {
         var outer = CommandWaits.Current;
+        var outerPayer = WorkMeter.SetSession(_timer.Turn);
         _timer.Resume();
         try
         {
             Handle(message);
-            if (_awaited.Now != Waiting.ForAnswer)
+            if (_awaited.Now != Waiting.ForAnswer && _connection is not null)
             {
                 _timer.WaitForClient(Recorder);
+                _turn.Release(_connection, _timer.Turn);
             }
         }
         finally
         {
             CommandWaits.Current = outer;
+            _ = WorkMeter.SetSession(outerPayer);
+        }
+    }
+
+    private void SetPayer(WorkTurn? turn)
+    {
+        if (turn != _timer.Turn)
+        {
+            _timer.Turn = turn;
+            _ = WorkMeter.SetSession(turn);
         }
     }
 
@@ -153,6 +167,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
         _connection = serve.Connection;
         _binding = serve.Binding;
         _connection.BelongTo(Self);
+        _services.Diagnosis.Scheduler.NoteNewClient();
         if (_binding.Edge.Tls == BindingTls.Implicit)
         {
             Handshake(Greet);
@@ -173,6 +188,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
                 HandleRead(_awaited.TakeInput());
                 break;
             case Signal signal when signal == Signal.Wakeup && _awaited.Now == Waiting.ForInput:
+                SetPayer(null);
                 _driver!.Woken();
                 _connection.Input.CancelPendingRead();
                 break;
@@ -232,6 +248,11 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
             if (_ended is { } reason)
             {
                 FlushAndClose(reason);
+            }
+            else if (_timer.Turn is { } turn && !_turn.TryContinue(_connection))
+            {
+                _timer.CountWaits(Recorder);
+                _awaited.For(Waiting.ForAnswer, new ValueTask(turn.WaitAsync()), static () => { });
             }
             else if (_whenFlushed is { } then)
             {
@@ -306,6 +327,11 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
             _connection.Input.AdvanceTo(read.Buffer.Start);
             SendLastLine(why);
             return;
+        }
+
+        if (!read.Buffer.IsEmpty)
+        {
+            SetPayer(_turn.FindPayer(_connection, _services.Diagnosis.Scheduler));
         }
 
         var isCommand = _transfer.Incoming is null && !read.Buffer.IsEmpty;

@@ -1,12 +1,13 @@
 using System.Net;
 using MailCluster.Actors.Diagnosis.Timing;
+using MailCluster.Actors.Fairness;
 using MailCluster.Frontend.Edge.Diagnosis;
 using MailCluster.Intake.Http;
 
 namespace MailCluster.Frontend.Edge.Web;
 
 /// <summary>Times each request of JMAP and DAV as one command.</summary>
-internal sealed class HttpCommands(CommandRecorder recorder)
+internal sealed class HttpCommands(CommandRecorder recorder, WorkScheduler scheduler)
 {
     /// <summary>Wraps a protocol's handler, which describes each request in its <see cref="HttpCommand"/>.</summary>
     public RequestDelegate Time(string protocol, RequestDelegate handler) => http => RunAsync(protocol, handler, http);
@@ -31,7 +32,7 @@ internal sealed class HttpCommands(CommandRecorder recorder)
 
     private async Task RunAsync(string protocol, RequestDelegate handler, HttpContext http)
     {
-        var command = new HttpCommand();
+        var command = new HttpCommand { NewTurn = scheduler.NewTurn };
         http.Features.Set(command);
         var waits = recorder.BeginWaits(recorder.Time.GetTimestamp());
         CommandWaits.Current = waits;
@@ -50,6 +51,7 @@ internal sealed class HttpCommands(CommandRecorder recorder)
         {
             var client = http.Connection.RemoteIpAddress ?? IPAddress.None;
             var result = ResultOf(http, command, hasThrown);
+            waits.Turn?.Release();
             var duration = waits.End();
             recorder.Record(new(protocol, command.Name, result, duration, command.User, client, 0) { Waits = waits });
         }

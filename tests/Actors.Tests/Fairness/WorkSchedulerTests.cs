@@ -1,0 +1,128 @@
+using MailCluster.Actors.Diagnosis.Timing;
+using MailCluster.Actors.Fairness;
+using MailCluster.Actors.Tests.StoreConformance;
+using MailCluster.Shared.Sasl;
+using Xunit;
+
+namespace MailCluster.Actors.Tests.Fairness;
+
+/// <summary>Tests the meter and the scheduler on real threads, with a clock that only the test moves.</summary>
+public sealed class WorkSchedulerTests : IDisposable
+{
+    private static readonly SaslIdentity Busy = new(new(1), new(1), "busy@one.test");
+    private static readonly SaslIdentity Quiet = new(new(2), new(2), "quiet@two.test");
+
+    private readonly SteppedTime _time = new();
+    private readonly QuietMeters _meters = new();
+    private readonly WorkScheduler _scheduler;
+
+    public WorkSchedulerTests() => _scheduler = new(isOn: true, new(() => TimeSpan.Zero, () => 1), _meters, _time);
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose()
+    {
+        _scheduler.Dispose();
+        _meters.Dispose();
+    }
+
+    [Fact]
+    public async Task A_command_pays_for_its_time_on_any_thread_but_not_for_its_waits()
+    {
+        var worked = _scheduler.NewTurn(Busy);
+        await RunAsync(worked, () => Task.Run(
+            () =>
+            {
+                _time.Pass(TimeSpan.FromMilliseconds(100));
+                worked.Release();
+            },
+            Token));
+
+        var waited = _scheduler.NewTurn(Quiet);
+        var answer = new TaskCompletionSource();
+        var waiting = RunAsync(waited, () => answer.Task);
+        _time.Pass(TimeSpan.FromMilliseconds(100));
+        answer.SetResult();
+        await waiting;
+
+        Assert.True(IsAhead(worked));
+        Assert.False(IsAhead(waited));
+    }
+
+    [Fact]
+    public async Task A_busy_user_waits_for_a_slot_while_another_user_runs_at_once()
+    {
+        var held = FillSlotsOfBusyUser();
+        var next = _scheduler.NewTurn(Busy);
+        Assert.False(next.TryContinue());
+        var waiting = next.WaitAsync();
+
+        Assert.True(_scheduler.NewTurn(Quiet).TryContinue());
+        Assert.False(waiting.IsCompleted);
+
+        held[0].Release();
+        await waiting.WaitAsync(Token);
+    }
+
+    [Fact]
+    public async Task Parts_that_hang_give_up_their_slots_after_a_second()
+    {
+        FillSlotsOfBusyUser();
+        var next = _scheduler.NewTurn(Busy);
+        Assert.False(next.TryContinue());
+        var waiting = next.WaitAsync();
+
+        _time.Pass(TimeSpan.FromSeconds(1));
+
+        await waiting.WaitAsync(Token);
+    }
+
+    [Fact]
+    public async Task Work_that_holds_a_lock_never_waits_for_a_slot()
+    {
+        FillSlotsOfBusyUser();
+        var turn = _scheduler.NewTurn(Busy);
+
+        await RunAsync(turn, async () =>
+        {
+            using var held = WorkTurn.HoldLock();
+            await WorkTurn.TakeAsync();
+        }).WaitAsync(Token);
+
+        Assert.True(turn.IsAhead);
+        Assert.Null(turn.Slot);
+    }
+
+    private static bool IsAhead(WorkTurn turn)
+    {
+        turn.Release();
+        turn.TryContinue();
+        return turn.IsAhead;
+    }
+
+    private async Task RunAsync(WorkTurn turn, Func<Task> command)
+    {
+        CommandWaits.Current = new(new(_time), _time.GetTimestamp()) { Turn = turn };
+        await command();
+    }
+
+    private List<WorkTurn> FillSlotsOfBusyUser()
+    {
+        var held = Enumerable.Range(0, 8).Select(_ => _scheduler.NewTurn(Busy)).ToList();
+        held[0].AddNodeTime(TimeSpan.FromMilliseconds(400));
+        Assert.All(held, static turn => Assert.True(turn.TryContinue()));
+        return held;
+    }
+
+    /// <summary>Its timers are real, so the scheduler looks at its queue again by itself.</summary>
+    private sealed class SteppedTime : TimeProvider
+    {
+        private long _ticks = 1;
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => Interlocked.Read(ref _ticks);
+
+        public void Pass(TimeSpan time) => Interlocked.Add(ref _ticks, time.Ticks);
+    }
+}
