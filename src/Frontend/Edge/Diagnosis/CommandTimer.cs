@@ -24,6 +24,9 @@ internal struct CommandTimer
     private bool _isUnread;
     private bool _isWaitingForClient;
 
+    /// <summary>True if the running command needs more than a reply from memory.</summary>
+    public readonly bool HasWaits => _waits is not null;
+
     /// <summary>Who pays for the session's work from now on, or null for nobody.</summary>
     public WorkTurn? Turn
     {

@@ -51,6 +51,9 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
     /// <summary>Why the session is ending. It closes once its last replies are sent.</summary>
     private ConnectionEndReason? _ended;
 
+    /// <summary>How often input was taken since the actor's present message began.</summary>
+    private int _readsOfMessage;
+
     private SessionPhase _phase;
     private bool _isDraining;
 
@@ -83,11 +86,15 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
 
     private CommandRecorder Recorder => _services.Diagnosis.Commands;
 
+    /// <summary>Commands that are answered from memory cost less than a turn, unless they keep coming.</summary>
+    private bool NeedsTurn => _timer.HasWaits || _readsOfMessage > 1;
+
     /// <summary>The actor runs on the thread of its sender, which may be working for another command.</summary>
     protected override void OnReceive(object message)
     {
         var outer = CommandWaits.Current;
         var outerPayer = WorkMeter.SetSession(_timer.Turn);
+        _readsOfMessage = 0;
         _timer.Resume();
         try
         {
@@ -249,7 +256,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
             {
                 FlushAndClose(reason);
             }
-            else if (_timer.Turn is { } turn && !_turn.TryContinue(_connection))
+            else if (NeedsTurn && _timer.Turn is { } turn && !_turn.TryContinue(_connection))
             {
                 _timer.CountWaits(Recorder);
                 _awaited.For(Waiting.ForAnswer, new ValueTask(turn.WaitAsync()), static () => { });
@@ -331,6 +338,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
 
         if (!read.Buffer.IsEmpty)
         {
+            _readsOfMessage++;
             SetPayer(_turn.FindPayer(_connection, _services.Diagnosis.Scheduler));
         }
 
