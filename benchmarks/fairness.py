@@ -46,8 +46,9 @@ class Latencies(NamedTuple):
 
     @staticmethod
     def of(visits: list[Visit]) -> "Latencies":
-        steps = [sorted(step) for step in zip(*visits)]
-        return Latencies(Visit(*map(statistics.median, steps)), max(step[len(step) * 99 // 100] for step in steps))
+        steps: list[list[float]] = [sorted(step) for step in zip(*visits)]
+        medians = [statistics.median(step) for step in steps]
+        return Latencies(Visit(*medians), max(step[len(step) * 99 // 100] for step in steps))
 
     def __str__(self) -> str:
         return " / ".join(f"{value:.1f}" for value in self.median) + f" ({self.p99:.0f})"

@@ -45,7 +45,7 @@ def web(node: Node, user: str, method: str, path: str, body: bytes | None = None
 
 
 def calendar_path(user: str) -> str:
-    return f"/dav/calendars/{user}/work/"
+    return f"/dav/calendars/{user}/office/"
 
 
 class Dialogue:

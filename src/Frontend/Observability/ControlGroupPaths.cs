@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Frontend.Observability;
 
-/// <summary>The directories of one controller for this process: its own group, and then its visible ancestors.</summary>
+/// <summary>The directories of one controller for this process: its own group, then its visible ancestors.</summary>
 /// <param name="Directories">Empty if the process has no group.</param>
 internal sealed record ControlGroupPaths(bool IsVersion1, ImmutableArray<string> Directories)
 {

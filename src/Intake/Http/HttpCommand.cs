@@ -27,7 +27,7 @@ internal sealed class HttpCommand
     /// <summary>For a request that is not timed, this returns an instance that nobody reads.</summary>
     public static HttpCommand Of(HttpContext http) => http.Features.Get<HttpCommand>() ?? new();
 
-    /// <summary>Charges the rest of the request to the user who has logged in, and waits for that user's turn.</summary>
+    /// <summary>Charges the rest of the request to the user who has logged in, and waits for a turn.</summary>
     public ValueTask BeginAsAsync(SaslIdentity? user)
     {
         User = user;

@@ -36,7 +36,7 @@ internal sealed class FairQueue<T>
 
     private static readonly TimeSpan HalfLife = TimeSpan.FromSeconds(10);
 
-    /// <summary>A tenant or user whose work has not been served for this long goes first, whatever its charge.</summary>
+    /// <summary>A tenant or user that has not been served for this long goes first, whatever its charge.</summary>
     private static readonly TimeSpan StarvedAfter = TimeSpan.FromMilliseconds(500);
 
     private readonly Account _node = new(null);
@@ -195,7 +195,7 @@ internal sealed class FairQueue<T>
 
     private Account Open(WorkOwner owner) => _node.Open(owner.Tenant.Value).Open(owner.User.Value);
 
-    /// <summary>The node, a tenant or a user. Most users never wait, so the collections are created on demand.</summary>
+    /// <summary>The node, a tenant or a user. Most users never wait, so collections are created on demand.</summary>
     private sealed class Account(Account? parent)
     {
         public Account? Parent => parent;

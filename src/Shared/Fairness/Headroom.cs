@@ -27,7 +27,7 @@ internal sealed class Headroom
     /// <summary>The time for which the node would have to idle to be within its share again.</summary>
     private TimeSpan _owed;
 
-    /// <summary>The time for which busy users may still be paused. They earn it by running, so they keep half.</summary>
+    /// <summary>How long busy users may still be paused. They earn it by running, so they keep half.</summary>
     private TimeSpan _pauseLeft;
 
     private bool _isPausing;
