@@ -133,7 +133,7 @@ public sealed class LostPackTests : IDisposable
     private string[] Audit(string pack, params string[] options)
     {
         ToolResult result = AdminCommand.Try(Node, ["store", "audit", "--json", .. options]);
-        string json = result.Output.Split('\n')[0];
+        string json = result.Output.Split('\n').Single(line => line.StartsWith('{'));
         JsonElement[] findings = [.. JsonElement.Parse(json).GetProperty("findings").EnumerateArray()];
         foreach (JsonElement finding in findings)
         {

@@ -124,7 +124,10 @@ public sealed class SuspectedLossTests : IDisposable
     {
         ToolResult result = AdminCommand.Try(Node, ["store", "audit", "--json", .. options]);
         Assert.Equal(1, result.ExitCode);
-        JsonElement findings = JsonElement.Parse(result.Output.Split('\n')[0]).GetProperty("findings");
+
+        // The advice on standard error can come before the report.
+        string json = result.Output.Split('\n').Single(line => line.StartsWith('{'));
+        JsonElement findings = JsonElement.Parse(json).GetProperty("findings");
         return [.. findings.EnumerateArray().Select(finding => finding.GetProperty("status").GetString()!)];
     }
 }
