@@ -3,7 +3,7 @@ namespace MailCluster.Shared.Fairness;
 /// <summary>The user who pays for a piece of work.</summary>
 internal readonly record struct WorkOwner(TenantId Tenant, AccountId User);
 
-/// <summary>What a piece of work has used.</summary>
+/// <summary>The resources that a piece of work has used.</summary>
 /// <param name="Node">The time on the node's threads.</param>
 /// <param name="Database">The time in which it has waited for the database or for another node.</param>
 internal readonly record struct WorkCost(TimeSpan Node, TimeSpan Database, long Octets)

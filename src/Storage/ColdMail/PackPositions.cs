@@ -24,7 +24,7 @@ internal readonly record struct PackScan(long Number, long Oldest)
 /// <param name="EarlyDate">Its date if it is backdated and not packed, or <see cref="PackScan.NoDate"/>.</param>
 internal sealed record UnpackedMessage(long Number, long Body, bool IsCold, long EarlyDate);
 
-/// <summary>What a pass reads about one mailbox.</summary>
+/// <summary>The values that a pass reads about one mailbox.</summary>
 /// <param name="IsFirstCold">True if the first message after the position is cold.</param>
 /// <param name="NewCount">The number of messages after the scan, up to <see cref="PackPositions.NewMax"/>.</param>
 /// <param name="New">The scan of those messages alone.</param>

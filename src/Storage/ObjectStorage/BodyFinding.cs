@@ -27,7 +27,7 @@ internal sealed record BodyFinding(BodyForm Body, ObjectStoreException Failure, 
 
     public string Problem => Failure.Message;
 
-    /// <summary>What has become of the fault. Only an audit sets it.</summary>
+    /// <summary>The state of the fault after an audit. A move leaves it null.</summary>
     public FindingStatus? Status { get; init; }
 
     public static async Task<BodyFinding> OfAsync(

@@ -12,13 +12,13 @@ using MailCluster.Storage.Repair;
 
 namespace MailCluster.Admin.Maintenance.Restores;
 
-/// <summary>What the mailboxes of one restore have in common.</summary>
+/// <summary>The services and options that the mailboxes of one restore share.</summary>
 /// <param name="HeadOctets">The bytes of a message that may travel to another node with its request.</param>
 internal sealed record MailRestoreDependencies(
     IMailStore Store, OpenFolders Folders, RestoreRepair Repair, MessageRenewal Renewal, BackupStart Start,
     BackupLineage Lineage, int HeadOctets, bool IsDryRun);
 
-/// <summary>What has become of a saved message.</summary>
+/// <summary>The result of restoring a saved message.</summary>
 /// <param name="IsRestored">The mailbox lacked it, and has it again.</param>
 /// <param name="Problem">Why it is not restored, although the mailbox may lack it.</param>
 internal readonly record struct MessageResult(bool IsRestored, string? Problem = null);

@@ -27,7 +27,7 @@ internal struct CommandTimer
     /// <summary>True if the running command needs more than a reply from memory.</summary>
     public readonly bool HasWaits => _waits is not null;
 
-    /// <summary>Who pays for the session's work from now on, or null for nobody.</summary>
+    /// <summary>The turn that is charged for the session's work, or null if nobody pays.</summary>
     public WorkTurn? Turn
     {
         readonly get => _turn;
