@@ -140,7 +140,8 @@ internal static class AdminFeatures
                 typeof(DomainSettingStore)], DkimEndpoints.Map, () => DkimJson.Default, null),
         new([typeof(ClientSettingsOperations), typeof(MtaStsOperations)], DiscoveryEndpoints.Map,
             () => DiscoveryJson.Default, DiscoveryCommands.AddTo),
-        new([typeof(ReplyOperations)], ReplyEndpoints.Map, () => ReplyJson.Default, ReplyCommand.AddTo),
+        new([typeof(ReplyOperations), typeof(ScriptReplies)],
+            ReplyEndpoints.Map, () => ReplyJson.Default, ReplyCommand.AddTo),
         new([typeof(ForwardingOperations)], ForwardingEndpoints.Map, () => ForwardingJson.Default,
             ForwardingCommand.AddTo),
         new([typeof(AppPasswordOperations)], AppPasswordEndpoints.Map, () => AppPasswordJson.Default,
@@ -149,7 +150,11 @@ internal static class AdminFeatures
             AliasCommand.AddTo),
         new([typeof(GroupOperations), typeof(GroupEdits), typeof(Storage.Stores.Sharing.GroupStore)],
             GroupEndpoints.Map, () => GroupJson.Default, GroupCommand.AddTo),
-        new([typeof(SieveOperations), typeof(SieveTester), typeof(ConsoleScripts), typeof(RuleFolders)],
+        new(
+            [
+                typeof(SieveOperations), typeof(SieveTester), typeof(ConsoleScripts), typeof(WebmailScripts),
+                typeof(RuleFolders),
+            ],
             SieveEndpoints.Map, () => SieveJson.Default, SieveCommand.AddTo),
         new([typeof(MailboxOperations)], MailboxEndpoints.Map, () => MailboxJson.Default, MailboxCommand.AddTo),
         new([typeof(RemovedOperations), typeof(MessageRestorer), typeof(RestoreRoom)], RemovedEndpoints.Map,

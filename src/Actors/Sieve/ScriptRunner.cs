@@ -140,7 +140,7 @@ internal sealed class ScriptRunner(
             ? script with { Commands = [] } : script;
 
     /// <summary>":global" names a script of the tenant or, failing that, of the host (RFC 6609 §3.2).</summary>
-    private async ValueTask<SieveScript?> FindIncludedAsync(
+    public async ValueTask<SieveScript?> FindIncludedAsync(
         FilteredMailbox mailbox, SieveNeed.Script included, HeavyWork.Share? share) =>
         !SieveScript.IsName(included.Name) ? null : included switch
         {

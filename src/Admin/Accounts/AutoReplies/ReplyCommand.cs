@@ -86,9 +86,20 @@ internal static class ReplyCommand
             return;
         }
 
+        if (reply.ScriptState is { } state)
+        {
+            var script = reply.ScriptName is { } name ? $"The script {name}" : "A script of the tenant or the host";
+            terminal.Line(state switch
+            {
+                ScriptReply.Scheduled => $"{script} has a scheduled reply.",
+                ScriptReply.ForSomeMessages => $"{script} answers some messages.",
+                _ => $"{script} sends an automatic reply.",
+            });
+        }
+
         if (reply.Text.Length == 0)
         {
-            terminal.Line($"{user} has no automatic reply.");
+            terminal.Line($"{user} has no {(reply.ScriptState is null ? "" : "other ")}automatic reply.");
             if (reply.SavedText is { } saved)
             {
                 terminal.Line($"This text is kept for --on:{Environment.NewLine}{saved}");

@@ -16,4 +16,16 @@ public sealed record ReplyView(
     [Description("In a response, the text of a reply that is turned off")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? SavedText { get; init; }
+
+    [Description("In a response, set if a Sieve script sends a reply of its own: on, some (messages) or scheduled")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? ScriptState { get; init; }
+
+    [Description("In a response, the name of that script, unless it belongs to the tenant or the host")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? ScriptName { get; init; }
+
+    [Description("In a response, the text of that script's reply, unless it belongs to the tenant or the host")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? ScriptText { get; init; }
 }

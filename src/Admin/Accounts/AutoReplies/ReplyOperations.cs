@@ -7,7 +7,7 @@ using MailCluster.Frontend.Admin;
 namespace MailCluster.Admin.Accounts.AutoReplies;
 
 /// <summary>Manages out-of-office replies (RFC 3834).</summary>
-internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore replies)
+internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore replies, ScriptReplies scripts)
 {
     /// <summary>A reply must fit into the first 64 KiB of a body, even if encoding triples its size.</summary>
     public const int TextOctetsMax = 16 * 1024;
@@ -22,16 +22,13 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
         lookup.User(caller, Permission.ReadMailbox, MemberTask.Reply, address, cancellationToken)
         .RunAsync<ReplyView>(async account =>
         {
-            if (await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken) is not { } reply)
+            var view = Describe(await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken));
+            var ofScript = await scripts.FindAsync(account.Id.Mailbox);
+            return view with
             {
-                return new ReplyView("");
-            }
-
-            return new ReplyView(
-                reply.IsOff ? "" : reply.Text, reply.Subject is "" ? null : reply.Subject, reply.From, reply.Until)
-            {
-                TimeZone = reply.TimeZone,
-                SavedText = reply.IsOff ? reply.Text : null,
+                ScriptState = ofScript?.State,
+                ScriptName = ofScript?.Script,
+                ScriptText = ofScript?.Text,
             };
         });
 
@@ -64,6 +61,11 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
     public Task<Refusal?> SwitchAsync(Caller caller, string address, bool isOn, CancellationToken cancellationToken) =>
         FindForChange(caller, address, isOn, cancellationToken).RunAsync(async account =>
         {
+            if (!isOn)
+            {
+                await WarnOfScriptAsync(caller, account);
+            }
+
             if (await replies.FindSavedAsync(account.Id.Mailbox, cancellationToken) is not { } saved)
             {
                 return isOn ? Refusal.Conflict("There is no reply", $"Set a text for {address} first.") : null;
@@ -79,8 +81,11 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
         });
 
     public Task<Refusal?> RemoveAsync(Caller caller, string address, CancellationToken cancellationToken) =>
-        FindForChange(caller, address, isOn: false, cancellationToken)
-        .RunAsync(account => ChangeAsync(caller, account, null, cancellationToken));
+        FindForChange(caller, address, isOn: false, cancellationToken).RunAsync(async account =>
+        {
+            await WarnOfScriptAsync(caller, account);
+            return await ChangeAsync(caller, account, null, cancellationToken);
+        });
 
     public static Refusal? Check(ReplyView reply)
     {
@@ -125,6 +130,20 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
     public static bool IsForbidden(char character) =>
         char.IsControl(character) && character is not ('\r' or '\n' or '\t');
 
+    private static ReplyView Describe(AutoReply? reply)
+    {
+        if (reply is null)
+        {
+            return new("");
+        }
+
+        return new(reply.IsOff ? "" : reply.Text, reply.Subject is "" ? null : reply.Subject, reply.From, reply.Until)
+        {
+            TimeZone = reply.TimeZone,
+            SavedText = reply.IsOff ? reply.Text : null,
+        };
+    }
+
     private static int OctetsWithCrlf(string text) => Encoding.UTF8.GetByteCount(text.ReplaceLineEndings("\r\n"));
 
     private static Refusal? CheckPeriod(ReplyView reply)
@@ -144,6 +163,14 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
             $"The end ({until:u}) is {(until < from ? "before" : "the same as")} the start ({from:u}). "
             + $"It must be later than the start.");
         return Refusal.Invalid("The end", detail);
+    }
+
+    private async Task WarnOfScriptAsync(Caller caller, AccountRecord account)
+    {
+        if (await scripts.FindAsync(account.Id.Mailbox) is not null)
+        {
+            caller.Warn("A filter still has an automatic reply of its own.");
+        }
     }
 
     private GuardedLookup<AccountRecord> FindForChange(

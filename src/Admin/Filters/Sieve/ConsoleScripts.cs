@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Sieve;
 using MailCluster.Admin.Operations;
+using MailCluster.Shared.Sieve;
 
 namespace MailCluster.Admin.Filters.Sieve;
 
@@ -17,6 +18,7 @@ internal sealed record ConsoleScript(string Name, string Text, string Version = 
 /// <summary>
 /// Saves scripts for the console. Webmail keeps its rules in a script, so the console replaces only what it wrote
 /// itself. It ends its scripts with a digest of their text, which no longer matches after another program's change.
+/// The shipped roundcube.php checks the same digest, so that Roundcube does not change these scripts either.
 /// </summary>
 internal sealed class ConsoleScripts(SieveOperations operations)
 {
@@ -77,10 +79,17 @@ internal sealed class ConsoleScripts(SieveOperations operations)
         var name = Enumerable.Range(1, scripts.Count + 1)
             .Select(static number => number == 1 ? RulesName : FormattableString.Invariant($"{RulesName}-{number}"))
             .First(free => !scripts.Any(script => script.Name == free));
-        return new ConsoleScript(name, "", Rules: []) { IsActive = !scripts.Any(static script => script.Active) };
+        var mayActivate = true;
+        if (scripts.FirstOrDefault(static script => script.Active) is { } active)
+        {
+            var found = await FindAsync(caller, scope, active.Name, cancellationToken);
+            mayActivate = !found.IsRefused && DoesNothing(found.Value.Text);
+        }
+
+        return new ConsoleScript(name, "", Rules: []) { IsActive = mayActivate };
     }
 
-    /// <summary>The first rule activates the script, unless another script is active.</summary>
+    /// <summary>The first rule activates the script, unless another one is active and does something.</summary>
     /// <param name="version">The version that the page showed, so that a position means the same rule.</param>
     public async Task<Refusal?> ChangeRulesAsync(
         Caller caller, SieveScope scope, string version, Action<List<FilterRule>> change,
@@ -106,6 +115,11 @@ internal sealed class ConsoleScripts(SieveOperations operations)
         Caller caller, SieveScope scope, string name, string text, string version, bool activates,
         CancellationToken cancellationToken) =>
         SaveAsync(caller, scope, name, text, TextLine, version, activates, cancellationToken);
+
+    /// <summary>Roundcube activates an empty script as soon as a user opens its list of filters.</summary>
+    private static bool DoesNothing(string text) =>
+        SieveScript.Compile("", SieveLevel.User, Encoding.UTF8.GetBytes(text), out _) is { } script
+        && script.Commands.All(static one => one is { Name: "require" } or { Name: "if", Tests: [{ Name: "false" }] });
 
     private static string DigestOf(string text) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 8);
