@@ -1,3 +1,5 @@
+using MailCluster.Admin.Access.Sessions;
+using MailCluster.Admin.Access.Webmail;
 using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
@@ -14,6 +16,8 @@ internal static class AdminServices
     {
         services.AddSingleton<CallerDirectory>().AddSingleton<Authenticator>().AddSingleton<BearerTokens>();
         services.AddSingleton<AdministratorPasswords>();
+        services.AddSingleton<WebSessionStore>().AddSingleton<WebSessionCheck>();
+        services.AddSingleton<WebmailStore>().AddSingleton<WebmailSessions>().AddSingleton<WebmailOwners>();
         services.AddSingleton<NewPasswords>().AddSingleton<MemberDirectory>();
         services.AddSingleton<AuditLog>().AddSingleton<AdministratorStore>().AddSingleton<TokenStore>();
         foreach (var feature in AdminFeatures.All)

@@ -7,6 +7,19 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Accounts;
 
+/// <summary>What a password is checked for, which decides the kinds of password that count.</summary>
+internal enum PasswordUse
+{
+    /// <summary>Mail protocols accept the main password only if no second factor is set up or required.</summary>
+    Mail,
+
+    /// <summary>The console accepts only the main password, and asks for the second factor itself.</summary>
+    Console,
+
+    /// <summary>Any correct password counts, so that the caller can say why it does not work for mail.</summary>
+    Explanation,
+}
+
 /// <summary>
 /// Verifies credentials for the SASL mechanisms. A refusal looks the same and takes as long whether the user is
 /// unknown, is suspended, has no password or gave a wrong one. Only the metrics and the caller's log tell these cases
@@ -54,27 +67,30 @@ public sealed class PasswordVerifier : IDisposable
     /// <summary>Checks passwords by LDAP. It is a function, so that the client is created only if needed.</summary>
     internal Func<IDirectoryLogins>? Directories { get; init; }
 
+    internal Func<IWebmailPasswords>? Webmail { get; init; }
+
     /// <summary>
     /// Checks a password for PLAIN, LOGIN and USER/PASS. A full hashing queue causes a temporary failure, never a
     /// refusal.
     /// </summary>
     public ValueTask<SaslAnswer> CheckAsync(SaslStep.CheckPassword question, CancellationToken cancellationToken) =>
-        CheckAsync(question, isConsole: false, cancellationToken);
+        CheckAsync(question, PasswordUse.Mail, cancellationToken);
 
-    /// <param name="isConsole">
-    /// The console accepts only the main password, and asks for the second factor itself. Mail protocols accept only
-    /// app passwords once a second factor is set up or required.
-    /// </param>
     internal async ValueTask<SaslAnswer> CheckAsync(
-        SaslStep.CheckPassword question, bool isConsole, CancellationToken cancellationToken)
+        SaslStep.CheckPassword question, PasswordUse use, CancellationToken cancellationToken)
     {
         try
         {
             var account = RequireCheckable(await FindAsync(question.User, cancellationToken));
+            if (Webmail is not null && use != PasswordUse.Console && WebmailPassword.HasForm(question.Password))
+            {
+                return await CheckWebmailAsync(account, question, cancellationToken);
+            }
+
             var mayLogIn = account is { Suspended: false, HasPassword: true } && ActsAsSelf(question, account);
             if (mayLogIn
                 && _recent.Contains(account!, question.Password, out var cachedAppPassword)
-                && Allows(account!, cachedAppPassword, isConsole))
+                && Allows(account!, cachedAppPassword, use))
             {
                 _metrics.PasswordAccepted(cached: true);
                 account = await RaiseIterationsAsync(account!, question.Password, cancellationToken);
@@ -90,12 +106,12 @@ public sealed class PasswordVerifier : IDisposable
             }
 
             // App passwords were tried first, so they work while the LDAP server is down and are never sent to it.
-            if (mayLogIn && !derived.Matches && MayAskLdap(account!, isConsole))
+            if (mayLogIn && !derived.Matches && MayAskLdap(account!, use))
             {
                 return await AskLdapAsync(account!, question.Password, cancellationToken);
             }
 
-            if (!mayLogIn || !derived.Matches || !Allows(account!, derived.AppPassword, isConsole))
+            if (!mayLogIn || !derived.Matches || !Allows(account!, derived.AppPassword, use))
             {
                 _metrics.PasswordRefused();
                 return Refused;
@@ -277,21 +293,42 @@ public sealed class PasswordVerifier : IDisposable
         }
     }
 
-    /// <summary>Returns whether the account may log in here with this kind of password.</summary>
-    /// <param name="appPassword">The number of the app password, or null for the main password.</param>
-    private static bool Allows(AccountRecord account, int? appPassword, bool isConsole)
+    /// <summary>A webmail session has no use for POP3 or JMAP, whose push subscriptions would outlast it.</summary>
+    private async ValueTask<SaslAnswer> CheckWebmailAsync(
+        AccountRecord? account, SaslStep.CheckPassword question, CancellationToken cancellationToken)
     {
-        var isMainPassword = appPassword is null;
-        if (isConsole)
+        // The store is also asked for an unknown user, so that the refusal takes as long.
+        var isValid = await Webmail!().CheckAsync(account?.Id ?? default, question.Password, cancellationToken);
+        if (!isValid || account is null || !ActsAsSelf(question, account))
         {
-            return isMainPassword && !account.RequiresProvider;
+            _metrics.PasswordRefused();
+            return Refused;
         }
 
-        return !isMainPassword || !account.NeedsAppPassword;
+        _metrics.PasswordAccepted(cached: false);
+        return new SaslAnswer.PasswordAccepted(Identity(account) with
+        {
+            IsWebmail = true,
+            VoidBefore = account.VoidBefore?.ToUnixTimeMilliseconds() ?? 0,
+            SwitchedOff = account.SwitchedOff | UserSwitches.Pop3 | UserSwitches.Jmap,
+        });
     }
 
-    private static bool MayAskLdap(AccountRecord account, bool isConsole) =>
-        account.DirectoryKey is not null && Allows(account, appPassword: null, isConsole);
+    /// <summary>Returns whether the account may log in here with this kind of password.</summary>
+    /// <param name="appPassword">The number of the app password, or null for the main password.</param>
+    private static bool Allows(AccountRecord account, int? appPassword, PasswordUse use)
+    {
+        var isMainPassword = appPassword is null;
+        return use switch
+        {
+            PasswordUse.Console => isMainPassword && !account.RequiresProvider,
+            PasswordUse.Mail => !isMainPassword || !account.NeedsAppPassword,
+            _ => true,
+        };
+    }
+
+    private static bool MayAskLdap(AccountRecord account, PasswordUse use) =>
+        account is { DirectoryKey: not null, RequiresProvider: false } && Allows(account, appPassword: null, use);
 
     private static bool MayUseScram(AccountRecord? account)
     {

@@ -35,10 +35,10 @@ internal sealed class LoginCheck(AccountDirectory directory, IDirectoryStore sto
         }
 
         var current = account.PasswordStamp;
+        var isBySession = user.ProviderSubject is not null || user.IsWebmail;
         var isValid = user.AppPassword is { } number
             ? account.AppPasswords.Any(device => device.Number == number)
-            : (user.ProviderSubject is not null || !account.RequiresProvider)
-                && (password?.IsSamePassword(current) ?? true);
+            : (isBySession || !account.RequiresProvider) && (password?.IsSamePassword(current) ?? true);
         if (!isValid || account.SwitchedOff.HasFlag(protocol) || account.IsLocked
             || (account.IsClosed && protocol != UserSwitches.Smtp))
         {
@@ -46,7 +46,7 @@ internal sealed class LoginCheck(AccountDirectory directory, IDirectoryStore sto
         }
 
         // A containment may have come and gone since the last check.
-        if (user.ProviderSubject is not null && account.VoidBefore?.ToUnixTimeMilliseconds() > user.VoidBefore)
+        if (isBySession && account.VoidBefore?.ToUnixTimeMilliseconds() > user.VoidBefore)
         {
             return new(LoginEnd.LoginRevoked, password);
         }

@@ -42,6 +42,10 @@ internal sealed record Login(long Id, long Stamp, Caller Caller, SecondStep Step
     /// <summary>This is never true for an administrator, who must be able to repair the provider's settings.</summary>
     public bool RequiresProvider { get; init; }
 
+    /// <summary>Whether the session has passed every step of the login, and no lock confines it.</summary>
+    public bool IsComplete(WebSession session) =>
+        (Step == SecondStep.None || session.HasPassedSecondStep) && !MustChangePassword && !Caller.IsLockedByHost;
+
     /// <summary>Whether a session may go on.</summary>
     /// <param name="subject">The person whom the provider named when the session began. Null after a password.</param>
     public bool Admits(string? subject) => subject is null ? !RequiresProvider : subject == ProviderSubject;
@@ -65,7 +69,12 @@ internal sealed class Authenticator(
     /// Tries the administrator of this name first, and then the mailbox user. App passwords are not accepted.
     /// </summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
-    public async Task<Outcome<Login>> VerifyAsync(string name, string password, CancellationToken cancellationToken)
+    public Task<Outcome<Login>> VerifyAsync(string name, string password, CancellationToken cancellationToken) =>
+        VerifyAsync(name, password, needsMailbox: false, cancellationToken);
+
+    /// <param name="needsMailbox">Skips the administrator, who may have the user's name and password.</param>
+    public async Task<Outcome<Login>> VerifyAsync(
+        string name, string password, bool needsMailbox, CancellationToken cancellationToken)
     {
         name = name.Trim();
         var isNameValid = name.Length is > 0 and <= NameLengthMax && !PasswordText.HasControl(name);
@@ -83,7 +92,7 @@ internal sealed class Authenticator(
 
         try
         {
-            return await VerifyInSlotAsync(queue, name, password, cancellationToken);
+            return await VerifyInSlotAsync(queue, name, password, needsMailbox, cancellationToken);
         }
         finally
         {
@@ -92,9 +101,14 @@ internal sealed class Authenticator(
     }
 
     private async Task<Outcome<Login>> VerifyInSlotAsync(
-        TenantId queue, string name, string password, CancellationToken cancellationToken)
+        TenantId queue, string name, string password, bool needsMailbox, CancellationToken cancellationToken)
     {
-        var administrator = await administrators.FindAsync(name, cancellationToken);
+        AdministratorRow? administrator = null;
+        if (!needsMailbox)
+        {
+            administrator = await administrators.FindAsync(name, cancellationToken);
+        }
+
         if (administrator?.PasswordProblem is { } problem)
         {
             return s_unavailable with { Detail = problem };
@@ -145,7 +159,7 @@ internal sealed class Authenticator(
         string name, string password, CancellationToken cancellationToken)
     {
         var step = new SaslStep.CheckPassword("", name, password);
-        var answer = await verifier.CheckAsync(step, isConsole: true, cancellationToken);
+        var answer = await verifier.CheckAsync(step, PasswordUse.Console, cancellationToken);
         if (answer is SaslAnswer.Unavailable)
         {
             return s_unavailable;

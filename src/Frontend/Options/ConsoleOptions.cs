@@ -13,6 +13,8 @@ internal sealed record ConsoleOptions
 
     public string? WebmailUrl { get; init; }
 
+    public bool WebmailLogin { get; init; }
+
     public string? SupportUrl { get; init; }
 
     public string? LegalUrl { get; init; }
@@ -35,6 +37,9 @@ internal sealed record ConsoleOptions
             ProviderName = reader.Text("ProviderName", preset.ProviderName,
                 "The name on every page of the console. Any other than the default also signs system mail."),
             WebmailUrl = Link(reader, "WebmailUrl", "A link to webmail, shown in the console and in system mail."),
+            WebmailLogin = reader.Flag("WebmailLogin", preset.WebmailLogin,
+                "Roundcube leads its visitors through the console's login, instead of showing its own form. This needs "
+                + "WebmailUrl and the shipped settings for Roundcube."),
             SupportUrl = Link(reader, "SupportUrl", "A link to the provider's support. It may be a mailto: URL."),
             LegalUrl = Link(reader, "LegalUrl", "A link to the provider's legal notice."),
             PrivacyUrl = Link(reader, "PrivacyUrl", "A link to the provider's privacy policy."),

@@ -3,6 +3,7 @@ using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Actors.Translations;
+using MailCluster.Admin.Access.Sessions;
 using MailCluster.Frontend.Options;
 using MailCluster.Intake.Http;
 using MailCluster.Storage.Stores.Diagnosis;
@@ -29,6 +30,11 @@ internal static partial class ConsoleComposition
         });
         services.AddSingleton(WebArea.At("console", Urls.Root, Build));
         services.AddSingleton(CreateSystemMail);
+        services.AddSingleton(static provider =>
+        {
+            var options = provider.GetRequiredService<MailClusterOptions>().Console;
+            return new WebSessionLimits(options.IdleTimeout, options.SessionLifetime);
+        });
     }
 
     private static SystemMail CreateSystemMail(IServiceProvider node)
@@ -53,9 +59,24 @@ internal static partial class ConsoleComposition
     private static RequestDelegate Build(IServiceProvider node)
     {
         var options = node.GetRequiredService<MailClusterOptions>().Console;
-        var console = new WebConsole(
-            node, new(options.ProviderName, options.LogoFile, options.IdleTimeout, options.SessionLifetime));
+        var settings = new ConsoleSettings(options.ProviderName, options.LogoFile)
+        {
+            WebmailUrl = WebAddressOf(options.WebmailUrl),
+            IsWebmailLogin = options.WebmailLogin,
+        };
+        var console = new WebConsole(node, settings);
         node.GetRequiredService<IHostApplicationLifetime>().ApplicationStopped.Register(console.Dispose);
         return console.InvokeAsync;
+    }
+
+    /// <summary>Returns the link in ASCII, as a Location header needs it, or null if it leads to no web page.</summary>
+    private static string? WebAddressOf(string? link)
+    {
+        if (link is null || new Uri(link) is not { Scheme: "https" or "http" } url)
+        {
+            return null;
+        }
+
+        return new UriBuilder(url) { Host = url.IdnHost }.Uri.AbsoluteUri;
     }
 }

@@ -1,4 +1,5 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Admin.Access.Webmail;
 using MailCluster.Admin.Accounts.Ldap;
 using MailCluster.Remote.Ldap;
 using MailCluster.Storage.Stores.Accounts.Ldap;
@@ -21,6 +22,7 @@ internal static class DirectoryServices
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<AccountMetrics>())
         {
             Directories = provider.GetRequiredService<IDirectoryLogins>,
+            Webmail = provider.GetRequiredService<WebmailSessions>,
         });
     }
 }

@@ -226,7 +226,10 @@ internal sealed class HttpLogins(
 
         // The check is not cancelled, so that a client that disconnects is counted too.
         var answer = await verifier.CheckAsync(new("", name, password), CancellationToken.None);
-        if (answer is SaslAnswer.PasswordAccepted { Identity: var user } && account?.Id == user.Account)
+
+        // A webmail session can end without a change of the account, so each of its requests is checked.
+        if (answer is SaslAnswer.PasswordAccepted { Identity: { IsWebmail: false } user }
+            && account?.Id == user.Account)
         {
             Remember(http, http.Request.Headers.Authorization.ToString(), user, account);
         }

@@ -2,10 +2,9 @@ using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Outbound;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
+using MailCluster.Intake;
 using MailCluster.Jmap.Records;
 using MailCluster.Shared;
-using MailCluster.Shared.Sasl;
-using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Mailboxes.Jmap;
@@ -31,7 +30,7 @@ internal sealed record Identity(IdentityRow Row, string Email, string DefaultNam
 /// </summary>
 internal sealed class Identities(ISqlEngine engine, MailboxOwners owners, RecipientRoutes routes, IShareStore shares)
 {
-    private const int SharedMailboxesMax = 50;
+    private readonly SenderAddresses _addresses = new(engine, owners, routes, shares);
 
     public IdentityStore Store { get; } = new(engine);
 
@@ -43,13 +42,8 @@ internal sealed class Identities(ISqlEngine engine, MailboxOwners owners, Recipi
     public async ValueTask<AccountRecord> OwnerOfAsync(MailboxId mailbox) =>
         await owners.FindAsync(mailbox) ?? throw new StoreUnavailableException("The user was just renamed or removed.");
 
-    /// <summary>The members of a shared mailbox can use its addresses, but not its grants.</summary>
-    public async ValueTask<bool> MayUseAsync(AccountRecord owner, string address)
-    {
-        var user = new SaslIdentity(owner.Id, owner.Tenant, owner.Address);
-        return await routes.IsOwnAsync(address, user, CancellationToken.None)
-            && !(owner.IsShared && await routes.NeedsGrantAsync(address, user, CancellationToken.None));
-    }
+    /// <inheritdoc cref="SenderAddresses.MayUseAsync"/>
+    public ValueTask<bool> MayUseAsync(AccountRecord owner, string address) => _addresses.MayUseAsync(owner, address);
 
     /// <summary>The user's own address comes first, because clients take the first identity as the default.</summary>
     /// <param name="id">If set, the right to the other identities is not checked, and they are left out.</param>
@@ -62,14 +56,8 @@ internal sealed class Identities(ISqlEngine engine, MailboxOwners owners, Recipi
             return all;
         }
 
-        all.AddRange((await Store.ListCandidatesAsync(owner)).Select(address => Offer(owner, address)));
-        foreach (var share in (await shares.ListReceivedAsync(owner.Id, null, ShareKind.Mailbox))
-            .Where(static share => share.Rights.Has(AccessRights.SendAs))
-            .OrderBy(static share => share.Owner.Value).Take(SharedMailboxesMax))
-        {
-            all.Add(Offer(await owners.FindAsync(share.Owner), share.OwnerAddress));
-        }
-
+        var candidates = await _addresses.ListCandidatesAsync(owner);
+        all.AddRange(candidates.Select(one => Offer(one.Named, one.Address)));
         var rows = await Store.ListAsync(mailbox);
         var offered = all.DistinctBy(static one => DomainName.FoldAddress(one.Email))
             .Select(one => one with { Row = rows.FirstOrDefault(row => row.Name == one.Row.Name, one.Row) });
@@ -78,20 +66,7 @@ internal sealed class Identities(ISqlEngine engine, MailboxOwners owners, Recipi
             ""));
         var wanted = offered.Concat(added).DistinctBy(static one => one.Id).Where(one => (id ?? one.Id) == one.Id)
             .ToList();
-
-        // This fills the directory's cache in few round trips.
-        await ReadGroup.ReadAllAsync(wanted, one => routes.NeedsGrantAsync(
-            one.Email, new(owner.Id, owner.Tenant, owner.Address), CancellationToken.None));
-        List<Identity> usable = [];
-        foreach (var one in wanted)
-        {
-            if (await MayUseAsync(owner, one.Email))
-            {
-                usable.Add(one);
-            }
-        }
-
-        return usable;
+        return await _addresses.KeepUsableAsync(owner, wanted, static one => one.Email);
 
         Identity Offer(AccountRecord? named, string address) =>
             new(new(Shorten(owner, address), Shorten(owner, address), "{}"), address, named?.DisplayName ?? "");

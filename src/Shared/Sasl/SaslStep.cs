@@ -117,13 +117,16 @@ public sealed record SaslIdentity(AccountId Account, TenantId Tenant, string Add
     /// <summary>The number of the app password used for the login; null if none was used.</summary>
     public int? AppPassword { get; init; }
 
+    /// <summary>The login has used the password of a webmail session.</summary>
+    internal bool IsWebmail { get; init; }
+
     /// <summary>The main password at the time of the login. Null after NTLM, Kerberos or a token.</summary>
     internal PasswordStamp? Password { get; init; }
 
     /// <summary>After a login with a token, the user's id at the login provider.</summary>
     internal string? ProviderSubject { get; init; }
 
-    /// <summary>The person's void time at a login by token, in Unix milliseconds. A later one ends the login.</summary>
+    /// <summary>The void time at a login by token or webmail, in Unix milliseconds. A later one ends it.</summary>
     internal long VoidBefore { get; init; }
 
     /// <summary>The other mailbox that the login opens, or null. All other members describe the person.</summary>

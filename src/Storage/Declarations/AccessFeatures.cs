@@ -32,7 +32,8 @@ internal static class AccessFeatures
         new(
             "identity",
             OwnRow(OwnerKind.Tenant, Authority.Host, PermanentId()),
-            OwnRow(OwnerKind.User, Authority.Tenant, PermanentId(), Time("void_before").OrNull()))
+            OwnRow(OwnerKind.User, Authority.Tenant, PermanentId(), Time("void_before").OrNull()),
+            OwnRow(OwnerKind.User, Authority.Tenant, NotCopied("added_at", "it describes the account on this server")))
         {
             Conversion = Conversions.OfMailbox,
         },

@@ -1,6 +1,7 @@
-using MailCluster.Storage.Stores.Access;
+using MailCluster.Intake;
 using MailCluster.Web.Pages.Migration;
 using MailCluster.Web.Sessions;
+using MailCluster.Web.Webmail;
 
 namespace MailCluster.Web.Hosting;
 
@@ -13,11 +14,11 @@ internal sealed class ConsoleServices : IServiceProvider, IDisposable
     /// <summary>The constructors of these classes may take the services of the console and of the node.</summary>
     private static readonly Type[] Singletons =
     [
-        typeof(WebSessionStore),
         typeof(ConsoleSessions),
         typeof(ConsoleKeys),
         typeof(LoginAttempts), typeof(IdentityProofs), typeof(PasswordChanges),
         typeof(Passkeys), typeof(ProviderTrips),
+        typeof(WebmailApi), typeof(WebmailUsers), typeof(SenderAddresses),
         typeof(UserFileImport),
     ];
 

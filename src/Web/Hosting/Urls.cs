@@ -7,6 +7,14 @@ internal static class Urls
 {
     public const string Root = "/console";
 
+    /// <summary>Tells the pages /webmail and /logout what has led the browser there.</summary>
+    public const string AfterParameter = "after";
+
+    public const string WebmailAfterLogin = $"{Root}/webmail?{AfterParameter}=login";
+
+    /// <summary>Returns whether the target of a login is webmail.</summary>
+    public static bool IsWebmail(string? next) => next == WebmailAfterLogin;
+
     /// <param name="page">The path in the page's @page directive.</param>
     /// <param name="query">Parameters whose value is null are left out.</param>
     public static string To(string page, params IEnumerable<(string Name, string? Value)> query)

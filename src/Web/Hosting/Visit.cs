@@ -26,6 +26,9 @@ internal sealed class Visit(HttpContext http, string path, LanguageCatalog langu
     public IPAddress Client => http.Connection.RemoteIpAddress is not { } address ? IPAddress.None
         : address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 
+    /// <summary>The protocol under which a failed login is logged.</summary>
+    public string Protocol { get; set; } = "console";
+
     public Requester Requester => new(Client, [.. BrowserLanguages()]);
 
     /// <summary>Null if nobody is logged in.</summary>

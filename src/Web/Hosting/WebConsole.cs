@@ -3,6 +3,7 @@ using MailCluster.Actors.Storage;
 using MailCluster.Actors.Translations;
 using MailCluster.Admin.Operations;
 using MailCluster.Web.Sessions;
+using MailCluster.Web.Webmail;
 
 namespace MailCluster.Web.Hosting;
 
@@ -86,9 +87,17 @@ internal sealed class WebConsole : IDisposable
     /// <summary>Returns the URL of the login step that the browser has to pass first.</summary>
     private static string LoginUrl(Visit visit) => Urls.To(
         visit.Session is null ? "/login" : OnlyPathOf(visit) ?? "/login/second-step",
-        ("next", visit.Path == "/" ? null : visit.Url),
+        ("next", NextOf(visit)),
         ("ended", visit.Session is not null ? null
             : visit.Action is not null ? "form" : ConsoleSessions.HasCookie(visit.Http) ? "session" : null));
+
+    private static string? NextOf(Visit visit) => visit.Path switch
+    {
+        "/" => null,
+        "/webmail" => Urls.WebmailAfterLogin,
+        "/logout" when visit.Query(Urls.AfterParameter) == "webmail" => Urls.WebmailAfterLogin,
+        _ => visit.Url,
+    };
 
     /// <returns>Null if the response has been written.</returns>
     private async Task<Problem?> TryServeAsync(Visit visit, PageRenderer renderer)
@@ -119,6 +128,12 @@ internal sealed class WebConsole : IDisposable
         if (visit.Path == PasswordChanges.Path)
         {
             await _services.GetRequiredService<PasswordChanges>().InvokeAsync(visit);
+            return null;
+        }
+
+        if (visit.Path.StartsWith(WebmailApi.Prefix, StringComparison.Ordinal))
+        {
+            await _services.GetRequiredService<WebmailApi>().InvokeAsync(visit);
             return null;
         }
 

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Access.Sessions;
 using MailCluster.Admin.Accounts.Languages;
 using MailCluster.Admin.Operations;
 using MailCluster.Storage.Stores.Access;
@@ -15,8 +16,7 @@ namespace MailCluster.Web.Sessions;
 /// <param name="Caller">The caller to pass to operations, with the client's address.</param>
 internal sealed record ConsoleSession(WebSession Stored, Login Login, Caller Caller)
 {
-    public LoginStage Stage => (Login.Step == SecondStep.None || Stored.HasPassedSecondStep)
-        && !Login.MustChangePassword && !Caller.IsLockedByHost ? LoginStage.Complete : LoginStage.Password;
+    public LoginStage Stage => Login.IsComplete(Stored) ? LoginStage.Complete : LoginStage.Password;
 
     /// <summary>A new password is chosen after proving a second factor, but before setting one up.</summary>
     public bool IsNewPasswordNext =>
@@ -29,12 +29,9 @@ internal sealed record ConsoleSession(WebSession Stored, Login Login, Caller Cal
 /// </summary>
 internal sealed class ConsoleSessions(
     WebSessionStore store, Authenticator authenticator, LoginAttempts attempts, LoginRecorder recent,
-    LanguageOperations languages, ConsoleSettings settings, TimeProvider time)
+    LanguageOperations languages, WebSessionCheck check, WebSessionLimits limits, TimeProvider time)
 {
     private const string CookieName = "mailcluster_session";
-
-    /// <summary>The time of a session's last request is written at most this often.</summary>
-    private static readonly TimeSpan TouchInterval = TimeSpan.FromSeconds(30);
 
     public static bool HasCookie(HttpContext http) => http.Request.Cookies.ContainsKey(CookieName);
 
@@ -53,36 +50,26 @@ internal sealed class ConsoleSessions(
     /// <summary>Sets the visit's session if the request has the cookie of a valid one.</summary>
     public async Task ResumeAsync(Visit visit)
     {
-        var (http, now) = (visit.Http, time.GetUtcNow());
+        var http = visit.Http;
         if (http.Request.Cookies[CookieName] is not { } cookie)
         {
             return;
         }
 
         var stored = await store.FindAsync(HashOf(cookie), http.RequestAborted);
-        var login = stored is not null && now - stored.Seen < settings.IdleTimeout
-            && now - stored.Created < settings.SessionLifetime
-            ? await authenticator.FindAsync(stored.Login, http.RequestAborted) : null;
-        if (login is not null && login.Stamp != stored!.Stamp)
-        {
-            // Between the two reads, another login may have hashed the same password again and renewed the stamp.
-            stored = await store.FindAsync(stored.Hash, http.RequestAborted) ?? stored;
-        }
-
-        if (login is null || login.Stamp != stored!.Stamp || !login.Admits(stored.ProviderSubject)
-            || stored.Created < login.VoidBefore)
+        if (await check.RunAsync(stored, http.RequestAborted) is not { } valid)
         {
             using var bookkeeping = new Bookkeeping();
             await EndAsync(visit, stored);
             return;
         }
 
-        if (now - stored.Seen >= TouchInterval && !http.Request.Headers.ContainsKey("X-Refresh"))
+        if (!http.Request.Headers.ContainsKey("X-Refresh"))
         {
-            await store.TouchAsync(stored.Hash, now, http.RequestAborted);
+            await check.TouchAsync(valid.Stored, http.RequestAborted);
         }
 
-        Attach(visit, stored, login);
+        Attach(visit, valid.Stored, valid.Login);
     }
 
     /// <summary>
@@ -138,7 +125,7 @@ internal sealed class ConsoleSessions(
         var (cookie, now) = (RandomNumberGenerator.GetHexString(64), time.GetUtcNow());
         var stored = new WebSession(HashOf(cookie), login.Id, login.Stamp, hasPassedSecondStep, now, now, subject);
         await store.AddAsync(
-            stored, visit.Session?.Stored.Hash, now - settings.IdleTimeout, visit.Http.RequestAborted);
+            stored, visit.Session?.Stored.Hash, now - limits.IdleTimeout, visit.Http.RequestAborted);
         visit.Http.Response.Cookies.Append(CookieName, cookie, CookieOptions(visit.Http));
         Attach(visit, stored, login);
     }

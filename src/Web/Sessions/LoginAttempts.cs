@@ -41,6 +41,14 @@ internal sealed class LoginAttempts(
         return await RunAsync(visit, name, keys, "wrong name or password", check);
     }
 
+    /// <summary>Checks a password from webmail's own form. It counts as the IMAP login that would follow.</summary>
+    public Task<Outcome<T>> RunForWebmailAsync<T>(Visit visit, string name, Func<Task<Outcome<T>>> check)
+        where T : class
+    {
+        visit.Protocol = "imap";
+        return RunAsync(visit, name, [LogonName.Of(name)], "wrong name or password", check);
+    }
+
     /// <summary>
     /// Checks the second factor of the visit's session. It has its own count, which mail logins do not clear.
     /// </summary>
@@ -160,5 +168,5 @@ internal sealed class LoginAttempts(
     }
 
     private void Trace(Visit visit, string name, string reason) =>
-        failedLogins.Add("console", visit.Client.ToString(), name, reason);
+        failedLogins.Add(visit.Protocol, visit.Client.ToString(), name, reason);
 }

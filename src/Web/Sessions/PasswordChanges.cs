@@ -4,7 +4,6 @@ using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using MailCluster.Web.Hosting;
-using Microsoft.AspNetCore.Http.Features;
 
 namespace MailCluster.Web.Sessions;
 
@@ -15,8 +14,6 @@ namespace MailCluster.Web.Sessions;
 internal sealed class PasswordChanges(Authenticator authenticator, LoginAttempts attempts, UserOperations users)
 {
     public const string Path = "/api/password";
-
-    private const int RequestBytesMax = 16 * 1024;
 
     private static readonly Refusal s_badForm = Refusal.Invalid(
         "The request", "Send a URL-encoded form by POST, with the fields user, current and password.");
@@ -29,46 +26,23 @@ internal sealed class PasswordChanges(Authenticator authenticator, LoginAttempts
         Refusal? refusal;
         try
         {
-            refusal = await TryReadAsync(visit) ? await ChangeAsync(visit) : s_badForm;
+            refusal = await ChangeAsync(visit);
         }
         catch (Exception exception) when (exception is StoreUnavailableException or AskFailedException)
         {
-            refusal = new(RefusalKind.Unavailable, "The database is unavailable", "Try again in a moment.");
+            refusal = ApiForm.Outage;
         }
 
         await (refusal is null ? Results.NoContent() : refusal.ToProblem()).ExecuteAsync(visit.Http);
     }
 
-    private static async Task<bool> TryReadAsync(Visit visit)
-    {
-        var request = visit.Http.Request;
-        if (!HttpMethods.IsPost(request.Method) || request.ContentType?.StartsWith(
-            "application/x-www-form-urlencoded", StringComparison.OrdinalIgnoreCase) != true)
-        {
-            return false;
-        }
-
-        if (visit.Http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } size)
-        {
-            size.MaxRequestBodySize = RequestBytesMax;
-        }
-
-        try
-        {
-            visit.Form = await request.ReadFormAsync(visit.Http.RequestAborted);
-        }
-        catch (Exception exception) when (exception is InvalidDataException or BadHttpRequestException
-            or NotSupportedException)
-        {
-            return false;
-        }
-
-        return Array.TrueForAll(
-            ["user", "current", "password"], name => visit.Field(name) is { Length: > 0 } text && !text.Contains('\0'));
-    }
-
     private async Task<Refusal?> ChangeAsync(Visit visit)
     {
+        if (!await ApiForm.TryReadAsync(visit, "user", "current", "password"))
+        {
+            return s_badForm;
+        }
+
         var (name, cancel) = (visit.Field("user").Trim(), visit.Http.RequestAborted);
         var login = await attempts.RunAsync<Login>(visit, name, async () =>
         {

@@ -39,6 +39,7 @@ public sealed class InitTests : IDisposable
             [25, 110, 143, 443, 465, 587, 993, 995, 4190, 8080],
             options.Listeners.SelectMany(listener => listener.Endpoints).Select(endpoint => endpoint.Port).Order());
         Assert.True(options.Outbound.IsOn);
+        Assert.True(options.Console.WebmailLogin);
         Assert.Null(options.Acme.DirectoryUrl);
         Assert.Equal(SenderChecks.Policy, options.Smtp.Bindings.Single(one => one.Name == "gateway").SenderChecks);
         Assert.Empty(loaded.Advice);

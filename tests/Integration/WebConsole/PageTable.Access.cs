@@ -26,6 +26,7 @@ internal static partial class PageTable
             new FormRow("unlock", Who.Admins, "name={staff}"),
             new FormRow("remove", Who.Admins, "name={staff}")) { Prepare = AddAccessAsync },
         new("/login/provider", Who.Anybody, new FormRow("begin", Who.Anybody, "name=a%40far.test") { Status = 422 }),
+        new("/webmail", Who.LoggedIn) { IsShown = false, Status = 404 },
         new("/login/callback", Who.Anybody) { IsShown = false, Status = 403 },
         new("/single-sign-on", Who.Admins) { Viewer = Who.Host },
         new(

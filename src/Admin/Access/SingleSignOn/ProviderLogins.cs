@@ -61,8 +61,9 @@ internal sealed class ProviderLogins(
     }
 
     /// <param name="issuer">The parameter "iss" of the provider's response (RFC 9207), if it has one.</param>
+    /// <param name="needsMailbox">The user comes before the same person's administrator.</param>
     public async Task<Outcome<Login>> EndAsync(
-        PendingLogin pending, string code, string? issuer, CancellationToken cancellationToken)
+        PendingLogin pending, string code, string? issuer, bool needsMailbox, CancellationToken cancellationToken)
     {
         var client = await clients.FindAsync(pending.Owner == 0 ? null : new(pending.Owner), cancellationToken);
         if (client?.Provider.Issuer != pending.Issuer || (issuer ?? pending.Issuer) != pending.Issuer)
@@ -76,7 +77,7 @@ internal sealed class ProviderLogins(
             return answer is null ? Unavailable : Failed(answer.Refusal);
         }
 
-        var (linked, refusal) = await links.FindAsync(client.Provider, holder, isConsole: true);
+        var (linked, refusal) = await links.FindAsync(client.Provider, holder, isConsole: !needsMailbox);
         return linked is null ? Failed(refusal)
             : await authenticator.FindAsync(linked.Domain is null ? -linked.Id : linked.Id, cancellationToken)
                 is { } login && login.ProviderSubject == holder.Subject && login.Caller.Tenant == client.Provider.Tenant

@@ -9,12 +9,14 @@ namespace MailCluster.Admin.Access.WaysIn;
 internal sealed record WayInView(
     [property: Description(
         "recovery, second-factor, app-password, sso, forwarding, script, share, published, identity, administrator, "
-        + "token or invitation")]
+        + "webmail, token or invitation")]
     string Kind,
     string Title,
     IReadOnlyList<string> Names,
     [property: Description("Whether endOtherAccess ends it")] bool CanEnd)
 {
+    public const string WebmailKind = "webmail";
+
     public const string EndDescription =
         "Also ends the other ways into the account, such as its recovery address, for a new person";
 

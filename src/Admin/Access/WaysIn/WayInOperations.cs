@@ -1,5 +1,6 @@
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Access.Recovery;
+using MailCluster.Admin.Access.Webmail;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Outbound.Queue;
 using MailCluster.Frontend.Admin;
@@ -12,16 +13,26 @@ using MailCluster.Storage.Stores.Terms;
 namespace MailCluster.Admin.Access.WaysIn;
 
 /// <summary>Shows and ends the ways into an account that a new password leaves open.</summary>
-internal sealed class WayInOperations(LinkRules rules, WayInStore store, ContainmentStore queued, QueueWrites queue)
+internal sealed class WayInOperations(
+    LinkRules rules, WayInStore store, ContainmentStore queued, QueueWrites queue, WebmailSessions webmail)
 {
     private const int RowsPerCommit = 500;
+
+    /// <summary>It is listed, but no warning names it, because it does not outlast the password.</summary>
+    private static readonly WayInView Webmail = new(WayInView.WebmailKind, "Open webmail session", [], CanEnd: true);
 
     public Task<Outcome<Page<WayInView>>> ListAsync(Caller caller, LoginName who, CancellationToken cancel) =>
         rules.Person(caller, who, Permission.ReadMailbox, Permission.ReadAccess, cancel)
             .RunAsync<Page<WayInView>>(async person =>
             {
                 var ways = await store.ListAsync([person], cancel);
-                return new Page<WayInView>([.. ways.Select(View)], null);
+                List<WayInView> views = [.. ways.Select(View)];
+                if (person.User is { } user && await webmail.HasAnyAsync(user.Id, cancel))
+                {
+                    views.Add(Webmail);
+                }
+
+                return new Page<WayInView>([.. views], null);
             });
 
     /// <summary>Call it before the password is set. The help desk may not change forwarding or shares.</summary>

@@ -82,6 +82,8 @@ internal static class ConfigurationTemplate
                 // ManageSieve, through which webmail and mail clients edit filters.
                 "Sieve": { "Bindings": [{ "Name": "sieve", "Endpoint": "{{any}}:4190", "Tls": "StartTls" }] },
             {{Web(any, request.AcmeUrl is null ? "// " : "")}}
+                // Once WebmailUrl names your Roundcube, its users log in through the console (see webmail.md).
+                "Console": { "WebmailUrl": null, "WebmailLogin": true },
                 // The admin API, health checks and metrics. Keep them on loopback: they do not use TLS.
                 "Http": { "Endpoint": "127.0.0.1:8080" }
               }

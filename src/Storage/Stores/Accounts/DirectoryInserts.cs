@@ -89,6 +89,7 @@ internal static class DirectoryInserts
                     Column("folded_name", batch, static account => Folded.Person(account.DisplayName)),
                     Column("must_change_password", batch, static account => account.MustChangePassword ? 1 : 0),
                     Column("own_storage_octets", batch, static account => account.OwnStorageOctets),
+                    Column("added_at", batch, _ => now.ToUnixTimeMilliseconds()),
                     Column("plan", batch, static account => account.Plan),
                     Column("imported_login", batch, static account => (int)account.Imported),
                     Column("suspended_by_host", batch, static one => SuspensionStore.Stored(one.SuspendedBy).Host),

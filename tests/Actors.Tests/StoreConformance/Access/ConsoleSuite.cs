@@ -40,6 +40,41 @@ public abstract class ConsoleSuite(IStoreEngine engine) : StoreSuite(engine)
     }
 
     [Fact]
+    public async Task A_webmail_ticket_works_once_before_it_expires_and_its_password_ends_with_the_session()
+    {
+        var webmail = new WebmailStore(Sql);
+        var user = new AccountId((await Store.AddUserAsync("alice")).Value);
+        await Sessions.AddAsync(new([1], user.Value, 1, false, Now, Now), null, Now, Token);
+        await webmail.SetTicketAsync([1], [2], Now.AddMinutes(1), Token);
+
+        Assert.False(await webmail.RedeemAsync(user, [2], [3], Now.AddMinutes(1), Token));
+        Assert.False(await webmail.RedeemAsync(new(user.Value + 1), [2], [3], Now, Token));
+        Assert.Empty(await webmail.ListSessionsAsync(user, Token));
+        Assert.True(await webmail.RedeemAsync(user, [2], [3], Now, Token));
+        Assert.False(await webmail.RedeemAsync(user, [2], [4], Now, Token));
+
+        Assert.Equal([1], await webmail.FindSessionAsync(user, [3], Token));
+        Assert.Single(await webmail.ListSessionsAsync(user, Token));
+        await Sessions.RemoveAsync([1], Token);
+        Assert.Null(await webmail.FindSessionAsync(user, [3], Token));
+    }
+
+    [Fact]
+    public async Task An_owner_of_webmail_data_is_kept_if_the_account_or_the_person_in_that_tenant_exists()
+    {
+        var webmail = new WebmailStore(Sql);
+        var owner = (await webmail.FindOwnerAsync(new((await Store.AddUserAsync("alice")).Value), Token))!;
+        var moved = owner with { Person = -1, Tenant = -1 };
+        var returned = owner with { Account = -1 };
+        var ofOtherTenant = returned with { Tenant = -1 };
+
+        Assert.Equal([moved, returned], await webmail.ListKeptAsync([moved, returned, ofOtherTenant], Token));
+        Assert.NotNull(owner.Added);
+        Assert.Empty(await webmail.ListFormerAddressesAsync(new(owner.Account), Token));
+        Assert.NotNull(await webmail.FindHistoryAsync(Token));
+    }
+
+    [Fact]
     public async Task A_suspension_and_a_removal_delete_only_the_sessions_concerned()
     {
         foreach (var (index, name) in ((string[])["alice", "bob", "carol"]).Index())
