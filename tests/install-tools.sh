@@ -47,7 +47,8 @@ needs() {
     cluster) echo "${basics[@]}" faketime:faketime tmux:tmux ;;
     failover) echo "${basics[@]}" "${readers[@]}" smtp-source:postfix; needs browsers ;;
     browsers)
-      echo "${basics[@]}" "$chromium" php:php-cli
+      echo "${basics[@]}" "$chromium" php:php-cli oathtool:oathtool
+      echo /usr/share/roundcube/plugins/archive/archive.php:roundcube-plugins
       echo /usr/share/roundcube/bin/gc.sh:roundcube-core /usr/share/doc/roundcube-sqlite3:roundcube-sqlite3 ;;
     console) echo "${basics[@]}" "$chromium" oathtool:oathtool ;;
     filters)
