@@ -123,7 +123,8 @@ internal static class AdminFeatures
                 typeof(ZonePublisher), typeof(NameServerStore), typeof(DnsPublishingStore),
             ],
             PublishingEndpoints.Map, () => PublishingJson.Default, NameServerCommand.AddTo),
-        new([typeof(RoutingOperations)], RoutingEndpoints.Map, () => RoutingJson.Default, RoutingCommands.AddTo),
+        new([typeof(RoutingOperations), typeof(DomainProofs), typeof(EarlyMail)], RoutingEndpoints.Map,
+            () => RoutingJson.Default, RoutingCommands.AddTo),
         new([typeof(CertificateOperations), typeof(CertificateStore)], CertificateEndpoints.Map,
             () => CertificateJson.Default, CertificateCommand.AddTo),
         new(

@@ -12,9 +12,15 @@ using MailCluster.Shared.Smtp;
 namespace MailCluster.Intake;
 
 /// <summary>A client that hands in mail, and what the intake keeps between its messages.</summary>
-/// <param name="IsInRelayFrom">True for an SMTP client that the setting RelayFrom lists. It needs no login.</param>
-internal sealed record IntakeClient(IPEndPoint Endpoint, bool IsInRelayFrom, IIntakeListener Listener)
+/// <param name="IsListed">True for an SMTP client that the setting RelayFrom lists.</param>
+internal sealed record IntakeClient(IPEndPoint Endpoint, bool IsListed, IIntakeListener Listener)
 {
+    /// <summary>The current message is for a domain whose declared gateway the client is.</summary>
+    public bool IsGateway { get; set; }
+
+    /// <summary>The client needs no login, and answers as the host. A gateway only passes on others' mail.</summary>
+    public bool IsInRelayFrom => IsListed && !IsGateway;
+
     /// <summary>The client's IP address as text.</summary>
     public string Source { get; } = SpecialNetworks.Plain(Endpoint.Address).ToString();
 

@@ -165,7 +165,8 @@ internal sealed class MailIntake(
         {
             if (needsSorting)
             {
-                verdict = await policy.Delivery.AcceptAsync(message, sorted, delay, stopWaiting);
+                var junkReason = passed.Inspected?.Findings.JunkReason;
+                verdict = await policy.Delivery.AcceptAsync(message, sorted, junkReason, delay, stopWaiting);
             }
             else
             {

@@ -58,8 +58,15 @@ public sealed class AccountDirectory : IDisposable
     /// <summary>Decides whether mail for a hosted domain is local. Every way of sending asks here.</summary>
     /// <param name="from">The tenant that sends or forwards the mail, or 0 for the host.</param>
     /// <param name="relayClient">The address of the client, if it has named the recipient.</param>
-    internal ValueTask<RoutingReason> RouteAsync(DomainRecord domain, TenantId from, IPAddress? relayClient = null) =>
-        Router is null || domain.Tenant == from ? new(RoutingReason.Inside) : Router.DecideAsync(domain, relayClient);
+    internal ValueTask<RoutingReason> RouteAsync(DomainRecord domain, TenantId from, IPAddress? relayClient = null)
+    {
+        var staysInside = domain.Tenant == from && domain.Routing != DomainRouting.Remote;
+        return Router is null || staysInside ? new(RoutingReason.Inside) : Router.DecideAsync(domain, relayClient);
+    }
+
+    /// <inheritdoc cref="IDomainRouter.AwaitsProofAsync"/>
+    internal async ValueTask<bool> AwaitsProofAsync(string domain, bool isMxHere = false) =>
+        Router is not null && await Router.AwaitsProofAsync(domain, isMxHere);
 
     /// <summary>Returns whether the domain is hosted here, and this tenant's mail for it stays here.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
@@ -390,12 +397,12 @@ public sealed class AccountDirectory : IDisposable
             read = expansion.LevelOf(target) is { } level
                 ? await _cache.PrefetchAsync(level, UseFor(sender), cancellationToken) : read;
             var domain = await _cache.FindDomainAsync(target.Name.Domain, read, cancellationToken);
-            if (target.Confined is { } confined && domain?.Tenant != confined.Tenant)
+            if (target.Confined is { } confined && !await StaysInTenantAsync(target, domain, confined.Tenant))
             {
                 expansion.Reach(confined.Tenant, confined);
                 expansion.Keep(confined);
             }
-            else if (domain is not null && (await RouteAsync(domain, target.Route.Tenant)).IsLocal())
+            else if (domain is not null && await IsLocalAsync(target, domain))
             {
                 var entry = await _cache.FindRecipientAsync(target.Name, read, cancellationToken);
                 await AddHostedAsync(expansion, target, domain, entry, cancellationToken);
@@ -412,6 +419,14 @@ public sealed class AccountDirectory : IDisposable
 
         return expansion;
     }
+
+    /// <summary>Mail that is delivered here for a remote domain also follows that domain's own aliases here.</summary>
+    private async ValueTask<bool> IsLocalAsync(AliasExpansion.Target target, DomainRecord domain) =>
+        target.Name.Domain == target.AliasDomain || (await RouteAsync(domain, target.Route.Tenant)).IsLocal();
+
+    private async ValueTask<bool> StaysInTenantAsync(
+        AliasExpansion.Target target, DomainRecord? domain, TenantId tenant) =>
+        domain?.Tenant == tenant && await IsLocalAsync(target, domain);
 
     private async ValueTask AddHostedAsync(
         AliasExpansion expansion, AliasExpansion.Target target, DomainRecord domain, NameEntry entry,

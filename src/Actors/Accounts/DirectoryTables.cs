@@ -42,7 +42,7 @@ internal static class DirectoryTables
         {
             Read = store.FindDomainAsync,
             DependsOn = DependenciesOf,
-            SizeOf = static (name, domain) => domain is null ? EntrySize.OfMissing(name) : new(DomainBytes),
+            SizeOf = static (name, domain) => domain is null ? EntrySize.OfMissing(name) : new(SizeOf(domain)),
         };
 
     public static ProfileTable<DomainList, ImmutableArray<DomainRecord>> Lists(
@@ -63,7 +63,7 @@ internal static class DirectoryTables
             Dependency.Any(NoticeKind.Domain, Topics.Directory),
             .. domains.SelectMany(static domain => DependenciesOf(domain.Name, domain)),
         ],
-        SizeOf = static (_, domains) => new(DomainBytes * domains.Length),
+        SizeOf = static (_, domains) => new(domains.Sum(SizeOf)),
     };
 
     /// <summary>Lists the objects that a domain and its settings are read from.</summary>
@@ -93,6 +93,8 @@ internal static class DirectoryTables
 
         return [.. all];
     }
+
+    private static long SizeOf(DomainRecord domain) => DomainBytes + (domain.Gateway?.Bytes ?? 0);
 
     private static EntrySize SizeOf(AddressName name, NameEntry entry)
     {

@@ -161,7 +161,7 @@ internal sealed class ArchiveCopies(
         foreach (var path in message.Envelope.Recipients.Select(static to => to.Path).Concat(message.ExtraRows
             .Select(static row => SmtpAddress.Read(row.Remote?.ForwardedBy ?? row.Envelope.Recipient))))
         {
-            if (await directory.TrustsAsync(client, path, null))
+            if (await directory.IsOldServerAsync(client, path))
             {
                 tenants.Add(await directory.FindTenantAsync(path, CancellationToken.None) ?? default);
             }

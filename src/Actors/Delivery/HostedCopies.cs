@@ -32,7 +32,7 @@ internal sealed class HostedCopies(
             return null;
         }
 
-        // A copy that its sender named is only in the queue if it comes from outside the tenant.
+        // A copy that its sender named is queued only if it comes from outside the tenant, or the domain is remote.
         var reason = await Directory.RouteAsync(domain, row.Remote!.Clearance!.Route.Tenant);
         if (reason == RoutingReason.NoResolver && row.Remote.FollowsMx)
         {
@@ -43,18 +43,26 @@ internal sealed class HostedCopies(
         return !reason.IsLocal() && await returns.HasReturnedAsync(row) ? RoutingReason.FromGateway : reason;
     }
 
-    /// <summary>Returns why a copy that found no remote server is local after all, or null if it bounces.</summary>
+    /// <summary>Returns why a copy that found no remote server is local or waits, or null if it bounces.</summary>
     public async ValueTask<RoutingReason?> DecideAsync(SpoolRow row, RemoteReply failure)
     {
+        var isMxHere = failure.Status == "5.4.6" && failure.Text.Contains("loops back", StringComparison.Ordinal);
+        var name = row.Remote!.Queue.Domain;
+        if (!await Directory.IsOursAsync(name, CancellationToken.None))
+        {
+            return await Directory.AwaitsProofAsync(name, isMxHere) ? RoutingReason.AwaitsProof : null;
+        }
+
         if (await FindDomainAsync(row) is not { } domain
-            || (IsForRelayHost(row) && (await Directory.RouteAsync(domain, row.Remote!.Queue.Tenant)).IsLocal()))
+            || (IsForRelayHost(row) && (await Directory.RouteAsync(domain, row.Remote.Queue.Tenant)).IsLocal()))
         {
             return null;
         }
 
         return failure.Status switch
         {
-            "5.4.6" when failure.Text.Contains("loops back", StringComparison.Ordinal) => RoutingReason.MxHere,
+            _ when isMxHere => RoutingReason.MxHere,
+            _ when domain.Routing == DomainRouting.Remote => null,
             "5.1.2" or "5.1.10" or "5.4.4" or "5.4.6" => RoutingReason.NoMx,
             _ => null,
         };
@@ -62,7 +70,8 @@ internal sealed class HostedCopies(
 
     /// <summary>
     /// Other senders turn to this host if it is a backup MX and the others are down (RFC 5321 §5.1). A password link
-    /// keeps waiting for those, and so does a copy that would be refused here or enter a locked tenant.
+    /// keeps waiting for those, and so does a copy that would be refused here, or would enter a locked tenant or a
+    /// remote domain.
     /// </summary>
     public async ValueTask<RoutingReason?> DecideUnreachableAsync(SpoolRow row)
     {
@@ -71,7 +80,7 @@ internal sealed class HostedCopies(
             return null;
         }
 
-        if (await FindDomainAsync(row) is not { TenantLock: HostLock.None } domain
+        if (await FindDomainAsync(row) is not { TenantLock: HostLock.None, Routing: not DomainRouting.Remote } domain
             || !await Directory.Router!.IsBackupMxAsync(domain))
         {
             return null;
@@ -149,7 +158,7 @@ internal sealed class HostedCopies(
         }
 
         var owner = await routes.TenantOfAsync(address, CancellationToken.None);
-        var verdict = await routes.AnywhereAsync(address, owner, ProvedSender.Of(origin), CancellationToken.None);
+        var verdict = await routes.HereAsync(address, owner, ProvedSender.Of(origin), CancellationToken.None);
         if (verdict is not RecipientVerdict.Local to)
         {
             return verdict;

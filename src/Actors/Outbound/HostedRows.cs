@@ -19,6 +19,9 @@ internal sealed class HostedRows(
     private static readonly RecipientEnd MxUnknown =
         new(RecipientFate.Deferred, new RemoteReply(0, "4.4.3", "The domain's MX could not be looked up"));
 
+    private static readonly RecipientEnd NotActive =
+        new(RecipientFate.Deferred, new RemoteReply(0, "4.3.5", "The domain waits for its proof of ownership"));
+
     /// <summary>Is called before a transfer.</summary>
     public ValueTask<RemainingRows> DeliverIfLocalAsync(ImmutableArray<SpoolRow> rows) =>
         DeliverAsync(rows, static (hosted, row) => hosted.DecideAsync(row));
@@ -46,7 +49,7 @@ internal sealed class HostedRows(
             foreach (var row in rows)
             {
                 var decision = await decide(features.Hosted, row);
-                if (decision is not { } reason || reason == RoutingReason.MxElsewhere)
+                if (decision is not { } reason || reason.IsElsewhere())
                 {
                     continue;
                 }
@@ -75,7 +78,7 @@ internal sealed class HostedRows(
             return false;
         }
 
-        var failure = MxUnknown;
+        var failure = reason == RoutingReason.AwaitsProof ? NotActive : MxUnknown;
         if (reason.IsLocal())
         {
             failure = await hosted.DeliverAsync(row, reason, guard, committed);

@@ -111,9 +111,22 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
         return await ResolveAsync(path, tenant, sender, cancellationToken);
     }
 
+    /// <summary>Like <see cref="AnywhereAsync(string, TenantId, CancellationToken)"/>, without the routing.</summary>
+    /// <param name="owner">The tenant that has the address's domain.</param>
+    internal async ValueTask<RecipientVerdict> HereAsync(
+        string address, TenantId owner, ProvedSender? sender, CancellationToken cancellationToken)
+    {
+        if (PathOf(address) is not { } path)
+        {
+            return Unknown;
+        }
+
+        return await ResolveAsync(path, owner, sender, cancellationToken, isRouted: false);
+    }
+
     /// <summary>
-    /// Resolves the recipient of a DSN. A message that was sent from here bounces to its hosted mailbox, wherever the
-    /// MX is. One that came from outside may be from the domain's real owner, so its DSN follows the MX.
+    /// Resolves the recipient of a DSN. A message that was sent from here bounces to its hosted mailbox, unless the
+    /// domain is remote. One that came from outside may be from the domain's real owner, so its DSN follows the MX.
     /// </summary>
     /// <param name="origin">The origin of the message, or null if it is not known.</param>
     internal async ValueTask<RecipientVerdict> ToSenderAsync(
@@ -333,7 +346,7 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
     /// </param>
     private async ValueTask<RecipientVerdict> ResolveAsync(
         SmtpPath path, TenantId? relaysFor, ProvedSender? sender, CancellationToken cancellationToken,
-        IPAddress? relayClient = null)
+        IPAddress? relayClient = null, bool isRouted = true)
     {
         // An SRS address comes before a catch-all, which must not get the bounces of other people's mail.
         if (SenderRewriting.IsRewritten(path.LocalPart) && await IsReturnAddressAsync(path, cancellationToken))
@@ -345,6 +358,7 @@ public sealed class RecipientRoutes(AccountDirectory directory, ForwardedSenders
         var found = await directory.ResolveAsync(path.LocalPart, path.Domain, sender, cancellationToken);
         var mayBeHosted = found is not (RecipientVerdict.NotLocal or RecipientVerdict.Unavailable);
         if (mayBeHosted
+            && isRouted
             && relaysFor is { } from
             && path.Domain is { } name
             && await directory.FindHostedAsync(name, cancellationToken) is { } hosted)

@@ -67,6 +67,12 @@ internal sealed class Redirects(
             return;
         }
 
+        if (!origin.MayBeForwarded && await LeavesTenantAsync(plan, action, verdict))
+        {
+            Keep(plan, action, SieveEffect.Skipped, "the message fails DMARC, and only the gateway has passed it on");
+            return;
+        }
+
         if (await loops.CheckAsync(plan, action, (verdict as RecipientVerdict.Local)?.Elsewhere ?? []) is not { } pass)
         {
             Keep(plan, action, SieveEffect.Skipped, "it would be a loop");
@@ -115,6 +121,18 @@ internal sealed class Redirects(
         var route = new MailRoute(kind, user.Tenant, user.Account, HasCopy: true) { Persons = action.Persons };
         plan.Current.MustKeep = true;
         return new([]) { Elsewhere = [new(SmtpAddress.Write(path), queue, user.Address) { Route = route }] };
+    }
+
+    private async ValueTask<bool> LeavesTenantAsync(
+        FilterPlan plan, SieveAction.Redirect action, RecipientVerdict verdict)
+    {
+        if (verdict is not RecipientVerdict.Local to)
+        {
+            return false;
+        }
+
+        return to.Elsewhere.Any(static target => !target.IsForRelayDomain)
+            || await routes.Border.IsCrossedAsync(plan.Mailbox.Tenant, SmtpAddress.Read(action.Address), to.Expansion);
     }
 
     private async ValueTask<bool> IsHeldAsync(SaslIdentity user, SieveAction.Redirect action) =>

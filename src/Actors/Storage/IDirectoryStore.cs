@@ -14,7 +14,14 @@ public sealed record DomainRecord(DomainId Id, TenantId Tenant, string Name)
 
     internal HostLock TenantLock { get; init; }
 
+    /// <summary>The routing that is in force, of its <see cref="RoutingChoices"/>.</summary>
     internal DomainRouting Routing { get; init; }
+
+    /// <summary>None while the domain has its first routing.</summary>
+    internal Party RoutingChosenBy { get; init; }
+
+    /// <summary>Null unless the host has named the networks of a filter in front of the domain.</summary>
+    internal JunkControl.GatewayNetworks? Gateway { get; init; }
 
     /// <summary>The result of the last MX lookup that succeeded.</summary>
     internal MxLocation LastMx { get; init; }

@@ -7,9 +7,11 @@ using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
 using MailCluster.Admin;
 using MailCluster.Admin.Access.Audit;
+using MailCluster.Admin.Access.Recovery;
 using MailCluster.Admin.Domains.DnsPublishing;
 using MailCluster.Admin.Domains.DnsRecords;
 using MailCluster.Admin.Domains.DomainClaims;
+using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Outbound.Dkim;
 using MailCluster.Admin.Terms.Lifecycle;
@@ -27,6 +29,7 @@ using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores.Access;
 using MailCluster.Storage.Stores.Accounts;
+using MailCluster.Storage.Stores.Domains;
 using MailCluster.Storage.Stores.Terms;
 using MailCluster.Storage.Upgrades;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -227,6 +230,8 @@ internal static class Composition
         services.AddSingleton<PublishingJob>().AddJobs<PublishingJob>(static job => [job.CreateJob()]);
         services.AddSingleton<MxMonitor>().AddJobs<MxMonitor>(static monitor => [monitor.CreateJob()]);
         services.AddSingleton<OrderedDomains>().AddJobs<OrderedDomains>(static orders => [orders.CreateJob()]);
+        services.AddSingleton<TenantNotices>().AddSingleton<LostAddressStore>().AddSingleton<LostAddresses>()
+            .AddJobs<LostAddresses>(static addresses => [addresses.CreateJob()]);
         services.AddSingleton(options.Audit).AddJobs<AuditLog>(log => [AuditRetention.CreateJob(log, options.Audit)]);
         services.AddJobs<MailTrace>(static trace => trace.CreateJobs());
         services.AddSingleton<DailyUsage>().AddJobs<DailyUsage>(static usage => usage.CreateJobs());

@@ -67,7 +67,8 @@ internal static class ArrivalOrigin
 
         if (message.Findings.Origin is { } report)
         {
-            return Checked(report, message.Envelope.From.Domain);
+            var origin = Checked(report, message.Envelope.From.Domain);
+            return message.Findings.NoForwardReason is null ? origin : origin with { Author = AddressProof.Failed };
         }
 
         return Of(message.Envelope, message.IsClientInRelayFrom);

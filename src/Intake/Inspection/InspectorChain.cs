@@ -114,6 +114,12 @@ internal sealed class InspectorChain(
             return true;
         }
 
+        // The sender checks may forbid the forwards of a gateway's message.
+        if (mail.Client.IsGateway && !earlier.IsEmpty)
+        {
+            return true;
+        }
+
         // An earlier inspector may mark the message as junk. The sorter undoes that for users who know its author.
         return mail.IsUntrusted && !earlier.IsEmpty && policy.Correspondents is not null;
     }

@@ -19,6 +19,9 @@ internal sealed class MessageFindings
     /// <summary>Why the message is junk, such as "a filter marked it as junk". Null if it is not.</summary>
     public string? JunkReason { get; set; }
 
+    /// <summary>Why the message may enter mailboxes here, but must not be forwarded. Null if it may be.</summary>
+    public string? NoForwardReason { get; set; }
+
     /// <summary>A filter asked for quarantine, as virus scanners do. An allowed sender does not change that.</summary>
     public bool IsDangerous { get; set; }
 

@@ -58,6 +58,12 @@ internal sealed class OriginInspector(
             metrics.Acted(action);
         }
 
+        if (await WouldFailWithoutGatewayAsync(message, report, cancellationToken).ConfigureAwait(false))
+        {
+            message.Findings.NoForwardReason =
+                $"it fails the DMARC policy of {report.AuthorDomain}, and mail from a gateway is not forwarded then";
+        }
+
         message.Findings.Origin = report;
         message.Findings.JunkReason =
             action == DmarcAction.Junk ? $"it fails the DMARC policy of {report.AuthorDomain}" : null;
@@ -67,6 +73,19 @@ internal sealed class OriginInspector(
         }
 
         return new InspectionVerdict.Pass { Fields = [FieldOf(report)], IsJunk = action == DmarcAction.Junk };
+    }
+
+    /// <summary>Anybody may be a customer of the same filter, so its mail can be forged like any other.</summary>
+    private async ValueTask<bool> WouldFailWithoutGatewayAsync(
+        ArrivedMessage message, OriginReport report, CancellationToken cancellationToken)
+    {
+        if (actions is null || report.Waived == DmarcRequest.Nothing || !message.Arrival.Client.IsGateway)
+        {
+            return false;
+        }
+
+        var action = await actions.MildestAsync(message.Envelope.Recipients, cancellationToken).ConfigureAwait(false);
+        return action != DmarcAction.None;
     }
 
     /// <summary>All recipients must trust the client, or else one tenant's trust would apply to another.</summary>

@@ -12,7 +12,11 @@ namespace MailCluster.Intake.JunkControl;
 /// <param name="Content">The classifier's verdict, if it applies.</param>
 /// <param name="KnowsAuthor">The user has written to the proven author, or has the author as a contact.</param>
 internal readonly record struct CopyFacts(
-    DomainRecord? Domain, SenderEntry? Entry, ContentVerdict? Content, bool KnowsAuthor);
+    DomainRecord? Domain, SenderEntry? Entry, ContentVerdict? Content, bool KnowsAuthor)
+{
+    /// <summary>Why the copy, which is a forward, must not leave. Null for other copies.</summary>
+    public string? NoForwardReason { get; init; }
+}
 
 /// <summary>Decides for each copy of one message whether it is junk.</summary>
 /// <param name="listing">Why the DNS lists make the message junk, or null.</param>
@@ -38,10 +42,16 @@ internal sealed class CopyJudge(
         var isOpen = RecipientChecks.IsPostmaster(to.Path);
         var mailboxes = to.Mailboxes.ToLookup(mailbox =>
             FactsOf(isOpen ? null : scope.Decide(matches, mailbox, senders), scope.TenantOf(mailbox), mailbox));
-        var remote = to.Elsewhere.ToLookup(far =>
-            FactsOf(isOpen ? null : scope.Decide(matches, far, senders), scope.TenantOf(far), far.Owner ?? default));
+        var remote = to.Elsewhere.ToLookup(FactsOfRemote);
         return mailboxes.Select(static group => group.Key).Union(remote.Select(static group => group.Key))
             .Select(facts => (to with { Mailboxes = [.. mailboxes[facts]], Elsewhere = [.. remote[facts]] }, facts));
+
+        CopyFacts FactsOfRemote(RemoteTarget far)
+        {
+            var entry = isOpen ? null : scope.Decide(matches, far, senders);
+            var facts = FactsOf(entry, scope.TenantOf(far), far.Owner ?? default);
+            return far.IsForRelayDomain ? facts : facts with { NoForwardReason = findings.NoForwardReason };
+        }
 
         CopyFacts FactsOf(SenderEntry? entry, TenantId? tenant, MailboxId user)
         {
@@ -65,6 +75,11 @@ internal sealed class CopyJudge(
             {
                 NeedsAdministrator = isDangerous || entry.Owner.IsTenant,
             };
+        }
+
+        if (facts.NoForwardReason is { } obstacle)
+        {
+            return new(to, IsJunk: true, obstacle) { NeedsAdministrator = isDangerous };
         }
 
         var listed = RecipientChecks.IsPostmaster(to.Path) ? null : listing;

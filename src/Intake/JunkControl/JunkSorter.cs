@@ -82,7 +82,8 @@ internal sealed class JunkSorter(
             || listing is not null
             || findings.Content?.Values.Any(static verdict => verdict.IsJunk) == true;
         var asksCorrespondents = mayBeJunk && correspondents.IsOn;
-        if (ownersWithLists.Count == 0 && listing is null && findings.Content is null && !asksCorrespondents)
+        var hasFindings = listing is not null || findings.Content is not null || findings.NoForwardReason is not null;
+        if (ownersWithLists.Count == 0 && !hasFindings && !asksCorrespondents)
         {
             return InspectionVerdict.Pass.Unchanged;
         }

@@ -23,15 +23,17 @@ internal sealed class SortedDelivery(
     private readonly FolderSetup _setup = new(folders);
 
     /// <param name="sorted">Null if an inspector has marked the whole message as junk.</param>
+    /// <param name="junkReason">Why that inspector has done so, for the trace.</param>
     public async ValueTask<AcceptVerdict> AcceptAsync(
-        AcceptedMessage message, JunkSorting? sorted, TimeSpan delay, CancellationToken stopWaiting)
+        AcceptedMessage message, JunkSorting? sorted, string? junkReason, TimeSpan delay, CancellationToken stopWaiting)
     {
         if (sorted is null)
         {
+            Trace(message, message.Envelope.Recipients.Select(to => new SortedCopies(to, IsJunk: true, junkReason)));
             return await CommitAsync(message);
         }
 
-        Trace(message, sorted);
+        Trace(message, sorted.Copies);
         var wanted = sorted.Copies.Where(static copies => !copies.IsJunk).ToList();
         var isTreatedAlike = wanted.Count == sorted.Copies.Length
             || sorted.Copies.All(static copies => copies is { IsJunk: true, Quarantine: null });
@@ -166,9 +168,9 @@ internal sealed class SortedDelivery(
     }
 
     /// <summary>Runs before the commit, so that the reason precedes the delivery in the trace.</summary>
-    private void Trace(AcceptedMessage message, JunkSorting sorted)
+    private void Trace(AcceptedMessage message, IEnumerable<SortedCopies> sorted)
     {
-        foreach (var (to, isJunk, reason) in sorted.Copies
+        foreach (var (to, isJunk, reason) in sorted
             .Where(static copies => copies is { Reason: not null, Quarantine: null }))
         {
             foreach (var mailbox in to.Mailboxes.DefaultIfEmpty())

@@ -10,6 +10,9 @@ namespace MailCluster.Remote.Routing;
 internal sealed record MxFinding(MxLocation Location, ImmutableArray<IPAddress> Addresses)
 {
     public static readonly MxFinding Failed = new(MxLocation.Unknown, []);
+
+    /// <summary>The domain has no MX record, so the location is that of its address record.</summary>
+    public bool IsImplicit { get; init; }
 }
 
 /// <summary>Finds out whether senders deliver a domain's mail to this host or to another (RFC 5321 §5.1).</summary>
@@ -112,7 +115,7 @@ internal sealed class MxLocator(
     private async Task<MxFinding> LocateImplicitAsync(string domain, CancellationToken cancel)
     {
         var found = await LocateHostsAsync([DomainName.ToAscii(domain)], cancel);
-        return found with { Addresses = [] };
+        return found with { Addresses = [], IsImplicit = true };
     }
 
     private async Task<MxFinding> LocateHostsAsync(string[] names, CancellationToken cancel)

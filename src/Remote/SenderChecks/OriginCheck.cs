@@ -67,8 +67,14 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
             .. (await dkim).Select(x => new AuthenticatedName(OriginMethod.Dkim, x.Code, x.Domain)),
         ];
         var author = await CheckDmarcAsync(dmarc, names, run).ConfigureAwait(false);
+        var waived = DmarcRequest.Nothing;
         if (run.Facts.IsPassedOn && author.Code == OriginResult.Fail)
         {
+            if (!IsVouchedFor(await arc, author.AuthorDomain))
+            {
+                waived = author.Request;
+            }
+
             // SPF may have passed at the first server.
             author = new(OriginResult.None, PassedOn, author.AuthorDomain, DmarcRequest.Nothing);
         }
@@ -89,6 +95,7 @@ public sealed class OriginCheck(IDnsLookup dns, OriginOptions options, OriginMet
             isOverridden ? DmarcRequest.Nothing : author.Request, author.AuthorDomain, isOverridden)
         {
             Reported = author.Reported,
+            Waived = waived,
         };
     }
 

@@ -28,4 +28,7 @@ public sealed record OriginReport(
 {
     /// <inheritdoc cref="DmarcVerdict.Reported"/>
     internal ReportedPolicy? Reported { get; init; }
+
+    /// <summary>The action that the DMARC policy would request, if the message had not been passed on.</summary>
+    internal DmarcRequest Waived { get; init; }
 }

@@ -14,6 +14,9 @@ internal enum AccountMailKind
 
     /// <summary>Tells an administrator without a mailbox that the tenant is nearly full.</summary>
     Storage,
+
+    /// <summary>Tells an administrator without a mailbox that an address in a hosted domain no longer works.</summary>
+    Loss,
 }
 
 /// <param name="Key">Names what is counted.</param>

@@ -34,7 +34,10 @@ internal enum AddressProof
     /// <summary>The address was not checked, or the checks gave no result.</summary>
     None = 0,
 
-    /// <summary>SPF gave fail or softfail, and no DKIM signature proves the domain.</summary>
+    /// <summary>
+    /// For the sender, SPF gave fail or softfail, and no DKIM signature proves the domain. For the author, the message
+    /// fails DMARC, and was accepted only because the recipient's gateway has passed it on.
+    /// </summary>
     Failed = 1,
     Spf = 2,
     Dkim = 3,
@@ -77,6 +80,9 @@ internal sealed record MailOrigin(
 
     public bool OwnsAuthor => Author is AddressProof.Login or AddressProof.Host;
 
+    /// <summary>False if a forward would lend this host's name to a message that may be forged.</summary>
+    public bool MayBeForwarded => Author != AddressProof.Failed;
+
     /// <summary>False if a reply or a DSN would probably reach somebody who has not sent the message.</summary>
     public bool MayBeAnswered => Sender != AddressProof.Failed;
 
@@ -101,6 +107,6 @@ internal sealed record MailOrigin(
     /// it, unless the author is a user of the same tenant and From is unchanged.
     /// </summary>
     public MailOrigin EditedBy(TenantId tenant, bool isAuthorChanged) =>
-        Kind == OriginKind.User && Tenant == tenant && !isAuthorChanged
+        !MayBeForwarded || (Kind == OriginKind.User && Tenant == tenant && !isAuthorChanged)
             ? this : this with { Author = AddressProof.None };
 }

@@ -192,7 +192,10 @@ internal static class AccessFeatures
         "SELECT -id FROM administrator WHERE tenant = $1 AND folded = $2");
 
     private static DeclaredColumn[] Recovery() =>
-        [Text("address") with { IsAddress = true }, Number("holder", 0, long.MaxValue)];
+    [
+        Text("address") with { IsAddress = true }, Number("holder", 0, long.MaxValue),
+        .. NotCopied("told", "it only prevents a second notice"),
+    ];
 
     private static DeclaredColumn Switches(string name) =>
         Number(name, 0, (long)Shared.Accounts.UserSwitches.All).Or(0);

@@ -66,6 +66,9 @@ internal sealed record DeclaredColumn(string Name, ColumnType Type, long Min, lo
     /// <summary>The expression that is read in place of NULL, and from a backup that lacks the column.</summary>
     public string? Implied { get; init; }
 
+    /// <summary>The expression that is read in place of the column, to leave some of its values out.</summary>
+    public string? ReadAs { get; init; }
+
     public bool IsPermanentId => Name == PermanentIdName;
 
     public static DeclaredColumn Number(string name, long min = 0, long max = int.MaxValue) =>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
+using MailCluster.Shared.Sending;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores.Accounts.References;
 using MailCluster.Storage.Stores.Domains;
@@ -104,20 +105,17 @@ internal static class DirectoryFeatures
                 ])
                 with { RowsMax = DomainClaimStore.PerTenantMax }),
 
-        // The rows are the choices for DKIM and MTA-STS, the relay hosts and the source pools.
+        // The rows are the choices for DKIM, MTA-STS and the routing, the relay hosts and the source pools.
         new(
             "domain settings",
             OfDomain("domain_setting", "name").Copied(
-                static row => row["name"] is "dkim_algorithms" or "dkim_rotation_days" or "mta_sts_mode"
-                    ? Authority.Tenant
-                    : Authority.Trusted,
-                Text("name").Key(), Text("value", 65_536), Time("due").OrNull().Usage()) with
+                DomainSettingRules.AuthorityOf, Text("name").Key(), Text("value", 65_536), Time("due").OrNull().Usage()) with
             {
-                FindObstacle = PolicyFeatures.FindMissingPoolAsync,
+                FindObstacle = DomainSettingRules.FindObstacleAsync,
                 IsOfServer = static row => row["name"] is "relay" or DomainSettingStore.RelayTrust,
             })
         {
-            References = [DomainReferences.Relay, DomainReferences.Pools],
+            References = [DomainReferences.Relay, DomainReferences.Pools, DomainReferences.Routing],
         },
         new(
             "DKIM keys",
@@ -146,9 +144,10 @@ internal static class DirectoryFeatures
         },
         new("termination", OfTenant("termination").Transient("a copy of a terminated tenant is only suspended")),
         new("import ledger", OfTenant("import_ledger").Transient("it records the imports on this server")),
+        new("routing", OwnRow(OwnerKind.Domain, Authority.Trusted, LocalRouting())),
         new(
-            "routing",
-            OwnRow(OwnerKind.Domain, Authority.Host, NotCopied("routing", "each host decides it for its own servers"))),
+            "check for lost addresses",
+            OwnRow(OwnerKind.Domain, Authority.Host, NotCopied("address_marks", "it marks work for this host"))),
         new("MX check", OfDomain("domain_mx", "name").Transient("it is looked up again")),
         new(
             "TLS certificates",
@@ -175,6 +174,11 @@ internal static class DirectoryFeatures
     ];
 
     /// <summary>A plan can raise limits. It belongs to the host, so another server may lack it.</summary>
+    /// <summary>Only local is a choice. A domain without a routing is read as auto, which is not copied.</summary>
+    private static DeclaredColumn LocalRouting() =>
+        Number("routing", (long)DomainRouting.Auto, (long)DomainRouting.Local).Or((long)DomainRouting.Auto)
+            with { ReadAs = $"nullif(routing, {DomainRouting.Unset:D})" };
+
     private static DeclaredTable Plan(OwnerKind owner) => OwnRow(owner, Authority.Trusted, Text("plan").OrNull()) with
     {
         FindObstacle = static async (session, row) =>

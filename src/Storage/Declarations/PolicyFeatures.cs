@@ -65,7 +65,11 @@ internal static class PolicyFeatures
         new(
             "archive copy",
             OfTenant("tenant_archive").Copied(
-                Authority.Tenant, Text("address") with { IsAddress = true }, Flag("is_remote")))
+                Authority.Tenant,
+                [
+                    Text("address") with { IsAddress = true }, Flag("is_remote"),
+                    .. NotCopied("told", "it only prevents a second notice"),
+                ]))
         {
             References = [ArchiveReferences.Address],
         },

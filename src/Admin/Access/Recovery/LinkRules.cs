@@ -125,10 +125,17 @@ internal sealed class LinkRules(
     }
 
     /// <summary>An MX elsewhere may be a gateway, which returns the link to a mailbox of the person's tenant.</summary>
-    private async Task<bool> IsReadByStaffAsync(Invitee person, string address, CancellationToken cancellationToken) =>
-        person.User is not { IsMaster: false }
-        && await routes.AnywhereAsync(address, person.Tenant ?? default, null, cancellationToken)
-            is RecipientVerdict.Local { Mailboxes.IsEmpty: false };
+    private async Task<bool> IsReadByStaffAsync(Invitee person, string address, CancellationToken cancellationToken)
+    {
+        var owner = await routes.TenantOfAsync(address, cancellationToken);
+        if (person.User is { IsMaster: false } || owner != person.Tenant)
+        {
+            return false;
+        }
+
+        var here = await routes.HereAsync(address, owner, null, cancellationToken);
+        return here is RecipientVerdict.Local { Mailboxes.IsEmpty: false };
+    }
 
     private static Refusal Invalid(string detail) => Refusal.Invalid("The address", detail);
 

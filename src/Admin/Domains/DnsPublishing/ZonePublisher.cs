@@ -5,6 +5,7 @@ using MailCluster.Admin.Domains.DnsRecords;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Publishing;
 using MailCluster.Remote.Signing;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores.Domains;
 
@@ -143,8 +144,11 @@ internal sealed class ZonePublisher(
     {
         if (part.Target is null)
         {
+            // The MX of a remote domain must not count as right, or records would be added that suit only this host.
+            var judged = domain.Routing == DomainRouting.Remote ? domain with { Routing = DomainRouting.Auto } : domain;
+            var records = await expected.CheckAsync(judged, cancellationToken);
+
             // Without a web listener, no policy would belong to an MTA-STS record.
-            var records = await expected.CheckAsync(domain, cancellationToken);
             return [.. records.Where(record => hosts.Web is not null || !record.IsMtaSts())];
         }
 

@@ -50,6 +50,10 @@ internal static class DomainRecordCommands
             }
 
             CertificateCommand.WriteStates(terminal, found.Certificates);
+            foreach (var warning in found.RoutingWarnings ?? [])
+            {
+                terminal.Line(warning);
+            }
         });
     }
 

@@ -27,6 +27,10 @@ public sealed record DomainRecordsView(IReadOnlyList<DomainRecordView> Records)
 
     [Description("The records as a zone file, for the import of a DNS provider")]
     public string? Zone { get; init; }
+
+    [JsonInclude]
+    [Description("What may go wrong with the domain's routing and its MX, and the remedy")]
+    internal IReadOnlyList<string>? RoutingWarnings { get; init; }
 }
 
 public sealed record SigningKeyView(

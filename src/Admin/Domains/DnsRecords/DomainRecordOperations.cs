@@ -110,6 +110,7 @@ internal sealed class DomainRecordOperations(
         return new DomainRecordsView([.. found.Select(View)])
         {
             Zone = ZoneRecords.ToZoneFile(found),
+            RoutingWarnings = await router.AdviseAsync(owned.Name, cancellationToken),
             Certificates = await certificates.RecheckAsync(owned, cancellationToken),
         };
     }

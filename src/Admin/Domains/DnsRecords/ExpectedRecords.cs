@@ -37,6 +37,7 @@ internal sealed class ExpectedRecords(
             Delegation = DelegationOf(delegated, chosen),
         };
         var keys = await store.ListAsync(name, cancellationToken);
-        return await records.CheckAsync(name, expected, chosen.ToPublish(keys), cancellationToken);
+        var found = await records.CheckAsync(name, expected, chosen.ToPublish(keys), cancellationToken);
+        return found.For(domain.Routing, hosts);
     }
 }

@@ -3,6 +3,7 @@ using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Remote.Signing;
+using MailCluster.Shared.Sending;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Domains;
 
@@ -10,7 +11,8 @@ namespace MailCluster.Admin.Domains.DnsRecords;
 
 /// <summary>Looks up whether the MX records of hosted domains lead to this host, and stores the results.</summary>
 /// <param name="services">Provides the resolver, which is created at the first lookup.</param>
-internal sealed class MxMonitor(ISqlEngine engine, DomainRouter router, IServiceProvider services, TimeProvider time)
+internal sealed class MxMonitor(
+    ISqlEngine engine, IDirectoryStore directory, DomainRouter router, IServiceProvider services, TimeProvider time)
 {
     private const int DomainsPerBatch = 20;
     private const string Right = "right";
@@ -39,11 +41,11 @@ internal sealed class MxMonitor(ISqlEngine engine, DomainRouter router, IService
     {
         var now = time.GetUtcNow();
         var states = await Task.WhenAll(domains.Select(async domain =>
-            now - domain.Checked < (domain.State == Right ? RightLifetime : OtherLifetime) ? domain
+            now - domain.Checked < (IsAsWanted(domain.State) ? RightLifetime : OtherLifetime) ? domain
             : domain with
             {
                 State = await LookUpAsync(domain.Name, timeout)
-                    ?? (domain.State is null or Right ? Unknown : domain.State),
+                    ?? (domain.State is null || IsAsWanted(domain.State) ? Unknown : domain.State),
                 Checked = now,
             })).WaitAsync(cancellationToken);
         if (states.Except(domains).ToArray() is [_, ..] changed)
@@ -61,6 +63,8 @@ internal sealed class MxMonitor(ISqlEngine engine, DomainRouter router, IService
         return states;
     }
 
+    private static bool IsAsWanted(string? state) => state is Right or RoutingRequest.Gateway or RoutingRequest.Remote;
+
     /// <summary>Returns null if DNS fails, so that an earlier warning stays.</summary>
     private async Task<string?> LookUpAsync(string domain, TimeSpan timeout)
     {
@@ -69,6 +73,13 @@ internal sealed class MxMonitor(ISqlEngine engine, DomainRouter router, IService
         try
         {
             var state = await records.CheckReceivingAsync(domain, hosts, deadline.Token);
+            if (state == RecordState.Different
+                && await directory.FindDomainAsync(domain, deadline.Token) is { Routing: var routing }
+                && !RoutedRecords.WantsOwnMx(routing))
+            {
+                return RoutingChoices.NameOf(routing);
+            }
+
             return state == RecordState.Unknown ? null : state.ToString().ToLowerInvariant();
         }
         catch (OperationCanceledException)

@@ -62,8 +62,17 @@ internal sealed class DomainRouter(
             return RoutingReason.FromGateway;
         }
 
-        return RoutingRules.DecideByDns(found.Mx.Location, domain.LastMx, found.ResolverWorks);
+        var reason = RoutingRules.DecideByDns(found.Mx.Location, domain.LastMx, found.ResolverWorks);
+        if (domain.Routing == DomainRouting.Remote)
+        {
+            return RoutingRules.ForRemote(reason);
+        }
+
+        return reason == RoutingReason.MxElsewhere && found.Mx.IsImplicit ? RoutingReason.AddressElsewhere : reason;
     }
+
+    public Task<bool> AwaitsProofAsync(string domain, bool isMxHere) =>
+        services.GetRequiredService<EarlyMail>().AwaitsProofAsync(domain, isMxHere);
 
     public async Task<bool> IsBackupMxAsync(DomainRecord domain) =>
         await services.GetRequiredService<MxLocator>().FindAsync(domain.Name, countsBackups: true)
@@ -89,11 +98,22 @@ internal sealed class DomainRouter(
         await WaitAsync(Task.WhenAll(lookups), s_wait);
     }
 
-    private static bool IsGateway(DomainRecord domain, MxFinding mx, IPAddress client) =>
-        mx.Addresses.Contains(client) || TrustedServers.Contains(domain.TrustedServers, client);
+    /// <summary>Returns the <see cref="RoutingAdvice"/> for the domain as it is stored now.</summary>
+    public async Task<string[]> AdviseAsync(string name, CancellationToken cancel)
+    {
+        if (await directory.FindDomainAsync(name, cancel) is not { } domain)
+        {
+            return [];
+        }
 
-    private RoutingReason? DecideBySettings(DomainRecord domain) => RoutingRules.DecideBySettings(
-        RoutingRules.IsAuto(domain.Routing, domain.TenantLock), outbound.IsOn);
+        return [.. RoutingAdvice.For(domain, await DecideAsync(domain, null))];
+    }
+
+    private static bool IsGateway(DomainRecord domain, MxFinding mx, IPAddress client) =>
+        mx.Addresses.Contains(client) || domain.Trusts(client);
+
+    private RoutingReason? DecideBySettings(DomainRecord domain) =>
+        RoutingRules.DecideBySettings(domain.Routing, domain.TenantLock, outbound.IsOn);
 
     private async Task WaitAsync(Task lookup, TimeSpan limit) =>
         await lookup.WaitAsync(_isResolverDown ? s_waitWithoutResolver : limit, time)
@@ -127,6 +147,11 @@ internal sealed class DomainRouter(
         var probe = domain.LastMx == MxLocation.Unknown ? ProbeAsync(locator, domain) : null;
         var found = await locator.FindAsync(domain.Name);
         var resolverWorks = found.Location != MxLocation.Unknown;
+        if (found is { IsImplicit: true, Location: MxLocation.Elsewhere })
+        {
+            found = await WithoutWebServerAsync(domain, found);
+        }
+
         if (!resolverWorks)
         {
             resolverWorks = await (probe ?? Task.FromResult(!_isResolverDown));
@@ -135,6 +160,20 @@ internal sealed class DomainRouter(
         _isResolverDown = !resolverWorks;
         _results.Add(1, new KeyValuePair<string, object?>("result", found.Location.ToString().ToLowerInvariant()));
         return new(found, resolverWorks);
+    }
+
+    /// <summary>An owner who has proved the domain wants its mail here, and DNS names no other mail server.</summary>
+    private async Task<MxFinding> WithoutWebServerAsync(DomainRecord domain, MxFinding byAddress)
+    {
+        try
+        {
+            var isProved = await services.GetRequiredService<DomainProofs>().WasProvedAsync(domain, default);
+            return isProved ? new(MxLocation.Nowhere, []) : byAddress;
+        }
+        catch (StoreUnavailableException)
+        {
+            return MxFinding.Failed;
+        }
     }
 
     /// <summary>An answer ends an outage at once, so that the mail of a slow domain is deferred again.</summary>

@@ -17,7 +17,25 @@ internal static class RoutingEndpoints
                 (string domain, RoutingRequest wanted, Caller caller, RoutingOperations routing,
                     CancellationToken cancel) =>
                     routing.SetAsync(caller, domain, wanted.Routing, cancel).NoContentAsync())
-            .Describe("setRouting", "Sets whether mail from outside a domain's tenant follows the MX", 404, 409);
+            .Describe("setRouting", "Sets where the mailboxes of a domain are", 404, 409)
+            .WithDescription("Unless the host has chosen, a tenant may choose remote, or gateway with a proof.");
+        api.MapDelete("/domains/{domain}/routing",
+                (string domain, Caller caller, RoutingOperations routing, CancellationToken cancel) =>
+                    routing.ResetAsync(caller, domain, cancel).NoContentAsync())
+            .Describe("resetRouting", "Gives a domain its first routing back, and lets its tenant choose", 404);
+        api.MapPut("/domains/{domain}/gateway",
+                (string domain, GatewayRequest wanted, Caller caller, RoutingOperations routing,
+                    CancellationToken cancel) =>
+                    routing.SetGatewayAsync(caller, domain, wanted, cancel).NoContentAsync())
+            .Describe("setGateway", "Names the networks from which a domain's gateway passes mail on", 404, 409);
+        api.MapGet("/default-routing",
+                (Caller caller, RoutingOperations routing, CancellationToken cancel) =>
+                    routing.FindDefaultAsync(caller, cancel).OkAsync())
+            .Describe("getDefaultRouting", "Shows the routing that new domains get");
+        api.MapPut("/default-routing",
+                (RoutingRequest wanted, Caller caller, RoutingOperations routing, CancellationToken cancel) =>
+                    routing.SetDefaultAsync(caller, wanted.Routing, cancel).NoContentAsync())
+            .Describe("setDefaultRouting", "Sets the routing that new domains get", 409);
         api.MapGet("/misrouted-domains",
                 ([AsParameters] PageRequest page, Caller caller, RoutingOperations routing, CancellationToken cancel) =>
                     routing.ListMisroutedAsync(caller, page, cancel).OkAsync())

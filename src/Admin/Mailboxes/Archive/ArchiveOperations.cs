@@ -72,6 +72,7 @@ internal sealed class ArchiveOperations(
             return true;
         }
 
-        return await directory.RouteAsync(hosted, tenant) == RoutingReason.MxElsewhere;
+        var reason = await directory.RouteAsync(hosted, tenant);
+        return reason.IsElsewhere();
     }
 }

@@ -13,6 +13,7 @@ using MailCluster.Admin.Outbound.SendingLimits;
 using MailCluster.Admin.Sharing.Groups;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Imap;
+using MailCluster.Shared.Sending;
 using MailCluster.Shared.Sharing;
 using MailCluster.Shared.Sieve;
 using MailCluster.Storage.Declarations;
@@ -95,6 +96,11 @@ internal static class SettingChecks
         "relay" => value.Split(' ').Length > 2 && RelayTarget.FromStored(value).Stored == value,
         DomainSettingStore.RelayTrust => value.Split(' ') is { Length: <= TrustedServers.NetworksMax } networks
             && networks.All(static text => TrustedServers.Parse(text) is not null),
+        RoutingStore.OfHost or RoutingStore.OfTenant =>
+            RoutingChoices.Parse(value) is not (null or DomainRouting.Local),
+        RoutingStore.Initial => RoutingChoices.Parse(value) is not null,
+        RoutingStore.Gateway => value.Split(' ') is { Length: <= GatewayNetworks.NetworksMax } networks
+            && networks.All(static text => GatewayNetworks.Parse(text) is not null),
         _ => IsSending(SendingLevel.Domain, name, value),
     };
 

@@ -1,18 +1,11 @@
 using System.Globalization;
-using MailCluster.Actors.Delivery;
 using MailCluster.Actors.Jobs;
-using MailCluster.Actors.Mailboxes;
-using MailCluster.Actors.Outbound.Reports;
 using MailCluster.Actors.Storage;
-using MailCluster.Actors.Translations;
 using MailCluster.Admin.Access.Recovery;
-using MailCluster.Admin.Operations;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Translations;
-using MailCluster.Storage.Stores.Access;
-using MailCluster.Storage.Stores.Accounts;
 using MailCluster.Storage.Stores.Terms;
 
 namespace MailCluster.Admin.Terms.Usage;
@@ -21,10 +14,7 @@ namespace MailCluster.Admin.Terms.Usage;
 /// Warns the webhooks and the administrators of a tenant whose storage is nearly full. It is a job, so that it costs a
 /// delivery nothing, and also notices uploads, imports and downgrades.
 /// </summary>
-/// <param name="services">Provides what mail to a recovery address needs, which is created at its first use.</param>
-internal sealed class StorageWarnings(
-    StorageWarningStore store, MailboxOwners owners, SenderReports reports, Spool spool, IBodyStore bodies,
-    SystemMail mail, IServiceProvider services, TimeProvider time)
+internal sealed class StorageWarnings(StorageWarningStore store, TenantNotices notices, TimeProvider time)
 {
     private const int BatchTenants = 500;
 
@@ -68,33 +58,10 @@ internal sealed class StorageWarnings(
             return;
         }
 
-        foreach (var mailbox in await store.ListRecipientsAsync(tenant.Id, (long)Role.TenantAdministrator, cancel))
+        if (await notices.SendToAdministratorsAsync(
+            tenant.Id, AccountMailKind.Storage, language => TextOf(tenant, language), cancel))
         {
-            if (await owners.FindAsync(new(mailbox)) is { } user && user.Allows(MailboxAction.WarnOfQuota)
-                && !await spool.AcceptAsync(Write(tenant, user)))
-            {
-                return;
-            }
-        }
-
-        foreach (var administrator in await store.ListRemoteAsync(tenant.Id, (long)Role.TenantAdministrator, cancel))
-        {
-            await WarnRemoteAsync(tenant, new(null, administrator), cancel);
-        }
-
-        await store.SetMailedAsync(tenant.Id, cancel);
-    }
-
-    /// <summary>A limit refuses the message only if the address has had several warnings recently.</summary>
-    private async Task WarnRemoteAsync(TenantLevel tenant, Invitee person, CancellationToken cancel)
-    {
-        var state = await services.GetRequiredService<RecoveryStore>().FindAsync(person, cancel);
-        var rules = services.GetRequiredService<LinkRules>();
-        if (!state.IsForbidden && (await rules.ResolveAsync(person, state.Confirmed, cancel)).Value is { } to)
-        {
-            _ = await services.GetRequiredService<AccountMail>().SendAsync(
-                new(AccountMailKind.Storage, person, state, to) { Text = language => TextOf(tenant, language) },
-                cancel);
+            await store.SetMailedAsync(tenant.Id, cancel);
         }
     }
 
@@ -112,17 +79,5 @@ internal sealed class StorageWarnings(
                 language.Paragraph("When the storage is full, new mail will be refused for all users."),
                 language.Paragraph("Ask your users to delete old messages, or ask your provider for more storage."),
             ]);
-    }
-
-    private SpoolPlan Write(TenantLevel tenant, AccountRecord user)
-    {
-        var language = mail.LanguageOf(user);
-        var body = bodies.NextId();
-        var now = time.GetUtcNow();
-        var (subject, text) = TextOf(tenant, language);
-        var message = mail.Write(
-            language, $"{AddressName.Postmaster}@{user.DomainName}", user.Address, subject, text, body, now);
-        return reports.MailOf(
-            message, body, new([user.Id.Mailbox]), now, MailOrigin.Generated(OriginKind.Notice, user.Tenant, user.Id));
     }
 }

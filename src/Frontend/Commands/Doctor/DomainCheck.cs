@@ -47,6 +47,8 @@ internal sealed class DomainCheck(
     private int _failuresInRow;
     private volatile bool _hasGivenUp;
 
+    private GatewayCheck Gateways => field ??= new(context, _locator);
+
     /// <param name="only">The domains to check, or empty for all domains.</param>
     public async Task RunAsync(StoreInspection? store, string[] only, CancellationToken cancellationToken)
     {
@@ -152,17 +154,24 @@ internal sealed class DomainCheck(
         var chosen = await new DomainSettingStore(store).FindAsync(domain, cancellationToken);
         var keys = chosen.ToPublish(await store.ListKeysAsync(domain, cancellationToken));
         var name = DomainName.ToAscii(domain);
-        var (tenant, rules) = await ReadRulesAsync(store, domain, cancellationToken);
+        var hosted = await store.ReadAsync(session => session.FindDomainAsync(domain), cancellationToken);
+        var (tenant, rules) = await ReadRulesAsync(store, hosted, cancellationToken);
         var delegation = await new DnsPublishingStore(store).FindAsync(name, PublishedPart.Keys, cancellationToken);
         var hosts = _hosts.WithPoolsOf(domain, tenant, rules) with
         {
             StsId = _endpoints.StsPolicyOf(chosen.MtaStsMode).Id,
             Delegation = ExpectedRecords.DelegationOf(delegation, chosen),
         };
-        var records = await _records.CheckAsync(domain, hosts, keys, cancellationToken);
+        var found = await _records.CheckAsync(domain, hosts, keys, cancellationToken);
+        var records = found.For(hosted?.Routing ?? DomainRouting.Auto, hosts);
         var command = context.Hints.Command($"domain dns {domain}");
         List<Finding> findings = [.. records.Select(record => Judge(record, keys, command)).OfType<Finding>()];
-        if (await IsMisroutedAsync(store, domain, cancellationToken))
+        if (hosted is not null && await Gateways.JudgeAsync(hosted) is { } undeclared)
+        {
+            findings.Add(undeclared);
+        }
+
+        if (await IsMisroutedAsync(hosted))
         {
             findings.Add(Finding.Warning(
                 domain, "The MX is elsewhere, but mail from other tenants and from the host is delivered here.",
@@ -190,10 +199,9 @@ internal sealed class DomainCheck(
 
     /// <summary>Returns the rules that choose the domain's pools. Without pools, they need no query.</summary>
     private async Task<(TenantId Tenant, SendingRules Rules)> ReadRulesAsync(
-        StoreInspection store, string name, CancellationToken cancellationToken)
+        StoreInspection store, DomainRecord? domain, CancellationToken cancellationToken)
     {
-        if (_sending.Pools.Count == 0
-            || await store.ReadAsync(session => session.FindDomainAsync(name), cancellationToken) is not { } domain)
+        if (_sending.Pools.Count == 0 || domain is null)
         {
             return (default, _sending);
         }
@@ -202,17 +210,9 @@ internal sealed class DomainCheck(
         return (domain.Tenant, rules);
     }
 
-    private async Task<bool> IsMisroutedAsync(StoreInspection store, string name, CancellationToken cancellationToken)
-    {
-        if (!context.Options.Outbound.IsOn)
-        {
-            return false;
-        }
-
-        var domain = await store.ReadAsync(session => session.FindDomainAsync(name), cancellationToken);
-        return domain is { Routing: DomainRouting.Unset, TenantLock: HostLock.None }
-            && (await _locator.FindAsync(name)).Location == MxLocation.Elsewhere;
-    }
+    private async Task<bool> IsMisroutedAsync(DomainRecord? domain) =>
+        context.Options.Outbound.IsOn && domain is { Routing: DomainRouting.Unset, TenantLock: HostLock.None }
+        && (await _locator.FindAsync(domain.Name)).Location == MxLocation.Elsewhere;
 
     /// <param name="command">The "domain dns" command for the domain, which activates its published keys.</param>
     private Finding? Judge(PublishedRecord record, ImmutableArray<SigningKey> keys, string command)

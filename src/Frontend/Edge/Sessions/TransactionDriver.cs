@@ -171,7 +171,8 @@ internal sealed class TransactionDriver(
     private void Resolve(SmtpEffect.ResolveRecipient recipient)
     {
         var resolving = Intake.Recipients.ResolveAsync(
-            Client, session.User, session.Helo, recipient.From, recipient.Path, recipient.DeclaredOctets);
+            Client, session.User, session.Helo, recipient.From, recipient.Path, recipient.DeclaredOctets,
+            isFirst: session.State == SmtpStates.Mail);
         turns.Ask(resolving, verdict => Answer(new SmtpAnswer.Recipient(verdict)));
     }
 

@@ -26,8 +26,9 @@ internal static class DirectoryInserts
     public const int BatchRows = 2000;
 
     /// <summary>Adds the domain with its postmaster, and the tenant if it is new.</summary>
+    /// <param name="isNew">False for a domain that had a routing before, and so does not get the default.</param>
     public static async ValueTask<DomainRecord> InsertDomainAsync(
-        this ISqlSession session, string tenant, string domain, Party by, DateTimeOffset now)
+        this ISqlSession session, string tenant, string domain, Party by, DateTimeOffset now, bool isNew = true)
     {
         DirectorySession.Announce(session, ChangeNotice.OfDomain(domain));
         if (await session.NumberAsync("SELECT id FROM tenant WHERE folded = $1", Folded.Tenant(tenant))
@@ -42,6 +43,12 @@ internal static class DirectoryInserts
             tenantId, domain, Folded.Domain(domain), now.ToUnixTimeMilliseconds(), (long)DomainRouting.Auto)
             .ConfigureAwait(false);
         var added = new DomainRecord(new DomainId(id), new TenantId(tenantId), domain);
+        if (isNew)
+        {
+            _ = await RoutingStore.ApplyDefaultAsync(session, added.Id).ConfigureAwait(false);
+        }
+
+        await LostAddressStore.MarkAsync(session, added.Id, domain).ConfigureAwait(false);
         _ = await DomainClaimStore.DeleteAsync(session, added.Tenant, domain).ConfigureAwait(false);
         await session.InsertAccountsAsync(added, [new(ImportPlan.Postmaster)], by, now).ConfigureAwait(false);
         return added;

@@ -139,20 +139,21 @@ internal static class DirectoryReads
         var isTenantSuspended = fields.Flag(OfTenant("CAST(t.is_suspended AS bigint)"));
         var relay = fields.TextOrNull(Setting("relay"));
         var trustedServers = fields.TextOrNull(Setting(DomainSettingStore.RelayTrust));
-        var pools = fields.TextOrNull(ProfileStore.Lines(
-            $"SELECT s.name, s.value FROM domain_setting s WHERE s.domain = domain.id AND s.{SendingStore.NamesPool}"));
+        var pools = fields.TextOrNull(Settings(SendingStore.NamesPool));
         var tenantLock = fields.NumberOrNull(OfTenant(HostLockSql.OfTenant));
         var routing = fields.Number("routing");
+        var routingLines = fields.TextOrNull(Settings(RoutingStore.NamesRouting));
         var lastMx = fields.NumberOrNull(
             "(SELECT m.location FROM domain_mx m WHERE m.domain = domain.id AND m.name = domain.name)");
-        return row => new(new DomainId(id(row)), new TenantId(tenant(row)), name(row))
+        return row => RoutingStore.WithRouting(Read(row), (DomainRouting)routing(row), routingLines(row));
+
+        DomainRecord Read(ISqlRow row) => new(new DomainId(id(row)), new TenantId(tenant(row)), name(row))
         {
             IsTenantSuspended = isTenantSuspended(row),
             Relay = relay(row),
             TrustedServers = trustedServers(row),
             Pools = pools(row),
             TenantLock = (HostLock)(tenantLock(row) ?? 0),
-            Routing = (DomainRouting)routing(row),
             LastMx = (MxLocation)(lastMx(row) ?? 0),
         };
 
@@ -160,6 +161,9 @@ internal static class DirectoryReads
 
         static string Setting(string key) =>
             $"(SELECT s.value FROM domain_setting s WHERE s.domain = domain.id AND s.name = '{key}')";
+
+        static string Settings(string names) => ProfileStore.Lines(
+            $"SELECT s.name, s.value FROM domain_setting s WHERE s.domain = domain.id AND s.{names}");
     }
 
     /// <summary>Selects one row per target of each alias l that meets the condition.</summary>

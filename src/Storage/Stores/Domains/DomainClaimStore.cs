@@ -39,6 +39,11 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
     private const string Rows =
         "SELECT c.tenant, t.name, c.name, c.proof, c.created FROM domain_claim c JOIN tenant t ON t.id = c.tenant WHERE ";
 
+    private const string FindByName = """
+        SELECT c.tenant FROM domain_claim c
+        WHERE c.ascii_name = $1 AND NOT EXISTS (SELECT 1 FROM termination e WHERE e.tenant = c.tenant) LIMIT 1
+        """;
+
     /// <summary>Deletes the tenant's claim to a domain that is being added.</summary>
     public static ValueTask<DirectoryChange> DeleteAsync(ISqlSession session, TenantId tenant, string domain) =>
         session.ChangeRowAsync(
@@ -58,6 +63,11 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
         session => session.ListAsync(
             Rows + $"{Of(tenant)} AND c.ascii_name = $2 LIMIT 2", Read, tenant?.Value ?? 0, Key(domain)),
         cancellationToken);
+
+    /// <summary>Returns whether any tenant that is not terminated has asked for the domain.</summary>
+    public async ValueTask<bool> IsClaimedAsync(string domain, CancellationToken cancellationToken) =>
+        await engine.ReadAsync(session => session.NumberAsync(FindByName, Key(domain)), cancellationToken)
+            .ConfigureAwait(false) is not null;
 
     /// <param name="tenant">Null lists the claims of all tenants.</param>
     public ValueTask<ImmutableArray<DomainClaim>> ListAsync(

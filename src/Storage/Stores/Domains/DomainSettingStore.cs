@@ -114,7 +114,8 @@ internal sealed class DomainSettingStore(ISqlEngine engine)
             cancellationToken).ConfigureAwait(false) ?? 0;
     }
 
-    private static ValueTask<int> SetAsync(ISqlSession session, DomainId domain, string name, string? value) =>
+    /// <param name="value">Null removes the setting.</param>
+    public static ValueTask<int> SetAsync(ISqlSession session, DomainId domain, string name, string? value) =>
         value is null
             ? session.RunAsync("DELETE FROM domain_setting WHERE domain = $1 AND name = $2", domain.Value, name)
             : session.RunAsync(Set, domain.Value, name, value);

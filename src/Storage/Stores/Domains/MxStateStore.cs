@@ -3,7 +3,10 @@ using MailCluster.Shared;
 
 namespace MailCluster.Storage.Stores.Domains;
 
-/// <param name="State">right, missing, different or unknown. Null if the domain has not been checked.</param>
+/// <param name="State">
+/// right, missing, different or unknown; gateway or remote if that routing explains an MX elsewhere. Null if the domain
+/// has not been checked.
+/// </param>
 internal sealed record MxState(DomainId Domain, string Name, string? State = null, DateTimeOffset Checked = default)
 {
     public TenantId Tenant { get; init; }

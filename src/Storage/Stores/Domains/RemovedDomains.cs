@@ -28,9 +28,11 @@ internal static class RemovedDomains
         + "retention_days = coalesce(domain.retention_days, r.retention_days) "
         + "FROM removed_domain r WHERE r.id = $1 AND domain.id = $2";
 
-    private const string RestoreRouting =
-        "UPDATE domain SET routing = $3 "
-        + "WHERE id = $2 AND EXISTS (SELECT 1 FROM removed_domain r WHERE r.id = $1 AND r.routing = $3)";
+    private const string RestoreRouting = $"""
+        UPDATE domain SET routing = $3
+        WHERE id = $2 AND EXISTS (SELECT 1 FROM removed_domain r WHERE r.id = $1 AND r.routing = $3)
+            AND NOT EXISTS (SELECT 1 FROM domain_setting s WHERE s.domain = $2 AND s.name = '{RoutingStore.OfHost}')
+        """;
 
     // DNS may publish only the new keys by now, and a signature that cannot be verified harms delivery.
     private const string RetireKeys =

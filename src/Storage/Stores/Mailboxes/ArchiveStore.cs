@@ -16,7 +16,7 @@ internal sealed class ArchiveStore(ISqlEngine engine)
                 : session.RunAsync(
                     "INSERT INTO tenant_archive (tenant, address, is_remote) SELECT id, $2, $3 FROM tenant "
                     + "WHERE id = $1 ON CONFLICT (tenant) DO UPDATE "
-                    + "SET address = excluded.address, is_remote = excluded.is_remote",
+                    + "SET address = excluded.address, is_remote = excluded.is_remote, told = 0",
                     tenant.Value, target.Address, target.IsRemote ? 1 : 0),
             rows => rows > 0 ? ChangeNotice.Of(tenant, Topics.Mail) : default, cancellationToken);
 }

@@ -1,4 +1,5 @@
 using MailCluster.Shared.Text;
+using MailCluster.Storage.Stores.Domains;
 using MailCluster.Storage.Stores.Outbound;
 using MailCluster.Storage.Stores.Terms;
 
@@ -13,6 +14,13 @@ internal static class DomainReferences
         static change => !change.IsMove ? null
             : new("pool", "Source pools", "They are taken from the domain, which uses those of the new tenant."),
         $"DELETE FROM domain_setting WHERE domain = $1 AND {SendingStore.NamesPool}");
+
+    /// <summary>The tenant has chosen for this name, and may have proved it. A rename ends the choice itself.</summary>
+    public static readonly AddressUse Routing = OfDomain(
+        $"SELECT value FROM domain_setting WHERE domain = $1 AND name = '{RoutingStore.OfTenant}'",
+        static change => !change.IsMove && !change.IsRename ? null
+            : new("routing", "The tenant's choice of the routing", "It ends, so choose it again if it still applies."),
+        RoutingStore.ForgetTenantsChoice);
 
     /// <summary>A sync of the new tenant's directory would delete the aliases, as it has no entries for them.</summary>
     public static readonly AddressUse Directory = OfDomain(

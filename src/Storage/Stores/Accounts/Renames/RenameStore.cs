@@ -6,6 +6,7 @@ using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores.Accounts.References;
 using MailCluster.Storage.Stores.Migration;
 using MailCluster.Storage.Stores.Terms;
+using MailCluster.Storage.Stores.Domains;
 
 namespace MailCluster.Storage.Stores.Accounts.Renames;
 
@@ -198,7 +199,9 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
             }
         }
 
-        // The new name is a new domain to other tenants.
+        // The new name is a new domain to other tenants, and the tenant has not proved it.
+        _ = await session.RunAsync(RoutingStore.ForgetTenantsChoice, id).ConfigureAwait(false);
+        await LostAddressStore.MarkAsync(session, domain.Id, name).ConfigureAwait(false);
         _ = await session.RunAsync(
             "UPDATE domain SET routing = $2 WHERE id = $1 AND routing = $3", domain.Id.Value, (long)DomainRouting.Auto,
             (long)DomainRouting.Unset).ConfigureAwait(false);
@@ -212,11 +215,13 @@ internal sealed class RenameStore(ISqlEngine engine, TimeProvider time, RuleRewr
     private async ValueTask AddAliasDomainAsync(ISqlSession session, DomainRecord renamed, string name)
     {
         var tenant = await session.FindTenantAsync(renamed.Tenant).ConfigureAwait(false);
-        var added = await session.InsertDomainAsync(tenant!.Name, renamed.Name, Party.Host, time.GetUtcNow())
+        var added = await session
+            .InsertDomainAsync(tenant!.Name, renamed.Name, Party.Host, time.GetUtcNow(), isNew: false)
             .ConfigureAwait(false);
         _ = await session.RunAsync(
-            "UPDATE domain SET owned_since = (SELECT d.owned_since FROM domain d WHERE d.id = $2), routing = $3 "
-            + "WHERE id = $1", added.Id.Value, renamed.Id.Value, (long)renamed.Routing).ConfigureAwait(false);
+            "UPDATE domain SET (owned_since, routing) = "
+            + "(SELECT d.owned_since, d.routing FROM domain d WHERE d.id = $2) WHERE id = $1",
+            added.Id.Value, renamed.Id.Value).ConfigureAwait(false);
         _ = await session.RunAsync(
             "INSERT INTO domain_setting (domain, name, value, due) SELECT $1, name, value, due FROM domain_setting "
             + "WHERE domain = $2", added.Id.Value, renamed.Id.Value).ConfigureAwait(false);

@@ -51,7 +51,8 @@ internal static class SettingsReader
         var expressions = copied.Columns.Select(column => schema?.Has($"{name}.{column.Name}") == false
             ? column.Formerly ?? column.Implied ?? "NULL"
             : column.Implied is { } implied ? $"coalesce({column.Name}, {implied})"
-            : column.IsBoolean ? $"CAST({column.Name} AS integer)" : column.NameOfId ?? column.Name);
+            : column.IsBoolean ? $"CAST({column.Name} AS integer)"
+            : column.ReadAs ?? column.NameOfId ?? column.Name);
         return session.ListAsync(
             $"SELECT {string.Join(", ", expressions.DefaultIfEmpty("1"))} FROM {name} WHERE {where} ORDER BY 1",
             row => Read(copied.Columns, row, session.Secrets.Key), values);
