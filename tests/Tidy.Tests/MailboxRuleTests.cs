@@ -13,7 +13,8 @@ public sealed partial class MailboxRuleTests
         ("folder-expiry", "FolderExpiry", "FolderExpiryStore", "ExpireTrashAndJunk"),
         ("expired-records", "StoreSweeper", "StoreSweeper", "Expire"),
         ("quarantine-digest", "QuarantineDigest", "QuarantineDigest", "SendDigest"),
-        ("tenant-storage", "StorageWarnings", "StorageWarnings", "WarnOfQuota"),
+        ("tenant-storage", "StorageWarnings", "TenantNotices", "WarnOfQuota"),
+        ("lost-addresses", "LostAddresses", "TenantNotices", "WarnOfQuota"),
         ("repaired-messages", "MessageRenewal", "ServedNoticeSearch", "Renew"),
     ];
 
@@ -68,7 +69,7 @@ public sealed partial class MailboxRuleTests
     private static partial Regex DefinesJob();
 
     [GeneratedRegex(@"\b(Maildrops|OpenFolders|MailboxRegion|MailboxAccess|CollectionChanges|OriginKind\.Notice"
-        + @"|(DELETE FROM|UPDATE) (message|folder|collection_item|import_mark))\b")]
+        + @"|TenantNotices|(DELETE FROM|UPDATE) (message|folder|collection_item|import_mark))\b")]
     private static partial Regex ReachesMailbox();
 
     [GeneratedRegex(@"MoveState(Values)?\.(Moving|Held|Away)|user_move[^;]*state (IN \(|= |<> )\d")]

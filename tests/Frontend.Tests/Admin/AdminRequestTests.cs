@@ -78,6 +78,8 @@ public sealed class AdminRequestTests(AdminRequestTests.Fixture fixture) : IClas
         ("POST", "tokens", """{"name":"k","tenant":"t","scope":"read","expires":"2999-01-01T00:00:00Z","role":null}"""),
         ("PUT", "tenants/t/recovery", """{"allowed":true}"""),
         ("PUT", "domains/example.test/routing", """{"routing":"local"}"""),
+        ("PUT", "domains/example.test/gateway", """{"networks":["192.0.2.0/24"]}"""),
+        ("PUT", "default-routing", """{"routing":"auto"}"""),
         ("PUT", $"users/{Ann}/recovery", RecoveryRoles.Address),
         ("PUT", "administrators/root/recovery", RecoveryRoles.Address),
         ("POST", $"users/{Ann}/invitation", RecoveryRoles.Invitation),

@@ -242,7 +242,17 @@ internal static class RoleTable
         .. s_users,
         .. RecoveryRoles.Rows,
         new("GET domains/{domain}/routing", Who.ReadTenant),
-        new("PUT domains/{domain}/routing", Who.Host, "domain.routing", """{"routing":"local"}"""),
+        new("PUT domains/{domain}/routing", Who.ChangeTenant, "domain.routing", """{"routing":"remote"}"""),
+        new("DELETE domains/{domain}/routing", Who.Host, "domain.routing")
+        {
+            Before = ["""PUT domains/{domain}/routing {"routing":"local"}"""],
+        },
+        new("PUT domains/{domain}/gateway", Who.Host, "domain.gateway", """{"networks":["192.0.2.0/24"]}"""),
+        new("GET default-routing", Who.ReadHost),
+        new("PUT default-routing", Who.Host, "domain.default-routing", """{"routing":"auto"}""")
+        {
+            Before = ["""PUT default-routing {"routing":"local"}"""],
+        },
         new("GET misrouted-domains", Who.ReadHost),
         .. OnboardingRoles.Rows,
         .. LifecycleRoles.Rows,

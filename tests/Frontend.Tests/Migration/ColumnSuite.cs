@@ -144,7 +144,7 @@ public abstract class ColumnSuite(ManagedNode node) : IAsyncLifetime
     {
         await node.OkAsync($"user add typed@{_name} --name Typed --password", ManagedNode.Password);
         await node.SqlAsync(
-            "INSERT INTO recovery_address SELECT a.id, 'own@far.test', 0 FROM account a "
+            "INSERT INTO recovery_address SELECT a.id, 'own@far.test', 0, 0 FROM account a "
             + "JOIN domain d ON d.id = a.domain WHERE d.folded = $1", _name);
         Assert.Empty(await ListImportedAsync());
         await node.OkAsync($"user remove typed@{_name}");

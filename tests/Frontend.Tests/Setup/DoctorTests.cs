@@ -9,10 +9,12 @@ using MailCluster.Frontend.Options;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Frontend.Wiring;
 using MailCluster.Remote.Signing;
+using MailCluster.Shared.Sending;
 using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.SealedPasswords;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores.Diagnosis;
+using MailCluster.Storage.Stores.Domains;
 using MailCluster.Storage.Stores.Filters.Learning;
 using MailCluster.Testing;
 using MailCluster.Testing.Dns;
@@ -323,6 +325,39 @@ public sealed partial class DoctorTests : IAsyncLifetime
 
         Assert.Contains("v=spf1 ?[2J", text, StringComparison.Ordinal);
         Assert.Contains($"example.org. IN TXT \"{Spf}\"", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Tier", "full")]
+    public async Task A_gateway_that_may_be_in_relay_from_is_reported_until_it_is_declared()
+    {
+        _dns.Remove("example.org");
+        _dns.AddExchanger("example.org", 10, "mx.filter.example");
+        _dns.AddText("example.org", Spf);
+        _dns.Add("mx.filter.example", "192.0.2.77");
+        Set("Outbound:AllowedNetworks:0", "192.0.2.0/24");
+        var withoutRelay = await DoctorAsync();
+        Set("Smtp:Bindings:1:Name", "relay");
+        Set("Smtp:Bindings:1:Role", "Relay");
+        Set("Smtp:Bindings:1:Endpoint", FreeEndpoint());
+        Set("Smtp:Bindings:1:RelayFrom:0", "198.51.100.0/24");
+
+        var undeclared = await DoctorAsync();
+        await ChangeAsync((store, domain) => store.SetByHostAsync(domain, DomainRouting.Gateway, true, Cancelled));
+        var withoutNetworks = await DoctorAsync();
+        await ChangeAsync((store, domain) => store.SetGatewayAsync(domain, "198.51.100.0/24", Cancelled));
+        var declared = await DoctorAsync();
+
+        withoutRelay.AssertProblem("domains", "error", "The preferred MX is another host");
+        Assert.Contains(undeclared.Problems, one => one.Message.Contains("forged From", StringComparison.Ordinal));
+        withoutNetworks.AssertProblem("domains", "warning", "domain gateway example.org");
+        Assert.DoesNotContain(declared.Problems, one => one.Check == "domains");
+
+        async Task ChangeAsync(Func<RoutingStore, DomainRecord, Task> change)
+        {
+            await using var store = await _host.OpenStoreAsync();
+            await change(new(store.Engine), (await store.Directory.FindDomainAsync("example.org", Cancelled))!);
+        }
     }
 
     [Fact]

@@ -184,6 +184,8 @@ internal sealed record FullTenant(string Name, string AppPassword)
         $"sending set --domain {d} --forward-pool {Pool}",
         $"relay set {d} 127.0.0.1:2",
         $"domain key settings {d} --algorithms ed25519",
+        $"domain routing {d} local",
+        $"domain gateway {d} 198.51.100.0/22 2001:db8::/32",
         $"domain mta-sts {d} --mode testing",
         $"token add reports --tenant {d} --scope read --expires 90d",
         $"token add scim --tenant {d} --scope scim",
@@ -225,8 +227,9 @@ internal sealed record FullTenant(string Name, string AppPassword)
             "UPDATE tenant SET language = 'en' WHERE name = $1",
             "INSERT INTO former_user SELECT id, 7, 'eve@gone.test', 'https://id.gone.test oid=7', 'e7', 'key', 1, "
                 + "4000000000000, 1 FROM tenant WHERE name = $1",
-            $"INSERT INTO recovery_address SELECT id, 'b@far.test', 0 FROM account WHERE folded = 'bob' AND {OfTenant}",
-            $"INSERT INTO recovery_address SELECT -id, 'it@far.test', 0 FROM administrator WHERE {OfTenant}",
+            $"INSERT INTO recovery_address SELECT id, 'b@far.test', 0, 0 FROM account "
+                + $"WHERE folded = 'bob' AND {OfTenant}",
+            $"INSERT INTO recovery_address SELECT -id, 'it@far.test', 0, 0 FROM administrator WHERE {OfTenant}",
             $"UPDATE user_group SET external_id = 'e3' WHERE {OfTenant}",
             $"INSERT INTO complaint_hold SELECT id, 1, 1 FROM account WHERE folded = 'dee' AND {OfTenant}",
             $"INSERT INTO user_lock SELECT id, 'Pay.', 4000000000000 FROM account WHERE folded = 'dee' AND {OfTenant}",

@@ -6,6 +6,9 @@ internal sealed record CustomerRound(ModelTenant Departed, ModelUser[] Locked)
     /// <summary>Null if only one user is locked.</summary>
     public ModelTenant? LockedTenant => Locked.Length > 1 ? Locked[0].Tenant : null;
 
+    /// <summary>The routing of the tenant's main domain: auto, gateway or remote.</summary>
+    public string Routing { get; init; } = "auto";
+
     public List<ModelMessage> Messages { get; } = [];
 
     /// <summary>All mail that was sent or stored before the lock was lifted.</summary>
@@ -19,6 +22,10 @@ internal sealed record CustomerRound(ModelTenant Departed, ModelUser[] Locked)
         const int FirstNumber = 100;
         ModelTenant late = random.Pick(host.Tenants);
         CustomerRound round = new(random.Pick(host.Tenants), random.Chance(60) ? [.. late.Users] : [late.Users[0]]);
+
+        // A locked tenant's gateway acts as auto.
+        string[] routings = ["auto", round.Departed == round.LockedTenant ? "auto" : "gateway", "remote"];
+        round = round with { Routing = routings[host.Seed / ModelRun.SeedsPerCustomerRound % routings.Length] };
         ModelUser[] senders = [.. host.Tenants.Select(tenant => tenant.Users[0]).Except(round.Locked)];
         foreach (ModelTenant to in (ModelTenant[])[late, late, round.Departed, round.Departed, .. host.Tenants])
         {

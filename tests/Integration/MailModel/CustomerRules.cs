@@ -40,8 +40,11 @@ internal sealed class CustomerRules(ModelHost host, CustomerRound round, Action<
 
     private ModelRoutes RoutesOf(ModelMessage message, ModelUser[] locked) => new(host)
     {
-        Departed = round.Departed,
-        StaysLocal = message.Client == ModelClient.Outsider || message.User?.Tenant == round.Departed,
+        Departed = round.Routing == "gateway" ? null : round.Departed,
+        IsRemote = round.Routing == "remote",
+        StaysLocal = message.Client == ModelClient.Outsider
+            || (message.User?.Tenant == round.Departed && round.Routing != "remote"),
+        HeldBack = round.Locked,
         Locked = locked,
     };
 

@@ -64,6 +64,12 @@ public sealed class MailModelTests
         if (result.Customers is { } round)
         {
             Count("held by a lock", round.AfterLock.Count - round.DuringLock.Count);
+            Count("delivered behind a gateway", round.AfterLock.Count(mail => round.Routing == "gateway"
+                && mail.Sender is null && ModelRoutes.DomainOf(mail.Recipient) == round.Departed.Domain
+                && round.Messages.Exists(mail.IsCopyOf)));
+            Count("sent to an own remote domain", round.Messages.Count(message => round.Routing == "remote"
+                && message.User?.Tenant == round.Departed
+                && ModelRoutes.DomainOf(message.Recipients[0]) == round.Departed.Domain));
             Count("sent to the MX", round.AfterLock.Count(mail => mail.Sender is not null
                 && ModelRoutes.DomainOf(mail.Recipient) == round.Departed.Domain
                 && round.Messages.Exists(mail.IsCopyOf)));

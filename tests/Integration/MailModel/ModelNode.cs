@@ -121,11 +121,17 @@ internal sealed partial class ModelNode : IAsyncDisposable
     }
 
     /// <summary>Points the domain's MX to another provider. The smart host then gets its remote mail.</summary>
-    public async Task MoveMxAsync(string domain)
+    public async Task MoveMxAsync(string domain, string routing)
     {
         _dns.AddExchanger(domain, 10, $"mx.{domain}");
         _dns.Add($"mx.{domain}", "127.0.0.2");
-        await CallAsync(HttpMethod.Put, $"domains/{domain}/routing", new { routing = "auto" });
+        await CallAsync(HttpMethod.Put, $"domains/{domain}/routing", new { routing });
+        if (routing == "gateway")
+        {
+            // All clients of the model connect from there, also the one in RelayFrom.
+            string[] networks = ["127.0.0.1"];
+            await CallAsync(HttpMethod.Put, $"domains/{domain}/gateway", new { networks });
+        }
     }
 
     /// <returns>False if the node refuses.</returns>

@@ -199,6 +199,10 @@ public sealed class ModelOracleTests
         CustomerRules.GoesOnlyByMx, round => round.AfterLock.Add(round.AfterLock[0] with { Sender = null }));
 
     [Fact]
+    public void Mail_that_goes_out_to_a_gateway_is_reported() => AssertBreaksCustomers(
+        CustomerRules.GoesOnlyByMx, round => _result.Customers = round with { Routing = "gateway" });
+
+    [Fact]
     public void A_forward_during_a_lock_is_reported() =>
         AssertBreaksCustomers(CustomerRules.LockHolds, round => round.DuringLock.AddRange(round.AfterLock));
 

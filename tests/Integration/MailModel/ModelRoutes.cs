@@ -34,7 +34,13 @@ internal sealed partial class ModelRoutes(ModelHost host, bool isSecondRound = f
     /// <summary>The tenant whose main domain has its MX elsewhere, or null.</summary>
     public ModelTenant? Departed { get; init; }
 
-    /// <summary>The message arrives from another server, or from a user of <see cref="Departed"/>.</summary>
+    /// <summary>The mail of <see cref="Departed"/> itself follows the MX too.</summary>
+    public bool IsRemote { get; init; }
+
+    /// <summary>The forwards of these users to other mailboxes wait in the queue, and are routed from there.</summary>
+    public ModelUser[] HeldBack { get; init; } = [];
+
+    /// <summary>The domain of <see cref="Departed"/> is local for the client that names the recipient.</summary>
     public bool StaysLocal { get; init; }
 
     /// <summary>Locked users keep a copy of all that they forward.</summary>
@@ -97,7 +103,9 @@ internal sealed partial class ModelRoutes(ModelHost host, bool isSecondRound = f
     }
 
     /// <param name="owner">If set, only this tenant's aliases are followed, and no user's forwarding.</param>
-    private IEnumerable<Destination> Expand(string address, ImmutableList<ModelTenant> way, ModelTenant? owner)
+    /// <param name="listedIn">The domain of the alias or user that lists the address, unless the copy waits.</param>
+    private IEnumerable<Destination> Expand(
+        string address, ImmutableList<ModelTenant> way, ModelTenant? owner, string? listedIn = null)
     {
         string domain = DomainOf(address), local = address[..^(domain.Length + 1)], name = local.Split('+')[0];
         if (host.TenantOfDomain(domain) is not { } tenant || (owner is not null && tenant != owner))
@@ -105,15 +113,16 @@ internal sealed partial class ModelRoutes(ModelHost host, bool isSecondRound = f
             return [new(address, way)];
         }
 
-        if (domain == Departed?.Domain && (way.IsEmpty ? !StaysLocal : way[^1] != tenant))
+        bool isPassedOnHere = IsRemote ? listedIn == domain : way is [.., var last] && last == tenant;
+        if (domain == Departed?.Domain && !(way.IsEmpty ? StaysLocal : isPassedOnHere))
         {
             return [new(address, way)];
         }
 
-        IEnumerable<Destination> Targets(IEnumerable<string> targets) => targets.SelectMany(target =>
+        IEnumerable<Destination> Targets(IEnumerable<string> targets, bool waits = false) => targets.SelectMany(target =>
             target == $"{name}@{domain}"
                 ? [new Destination(target, way.Add(tenant)) { IsRelayed = true }]
-                : Expand(target, way.Add(tenant), owner));
+                : Expand(target, way.Add(tenant), owner, waits ? null : domain));
 
         if (domain == tenant.WildcardDomain)
         {
@@ -128,8 +137,8 @@ internal sealed partial class ModelRoutes(ModelHost host, bool isSecondRound = f
             }
 
             Destination mailbox = new(user.Address, way, user);
-            IEnumerable<Destination> forwards =
-                Targets(user.Forwards).Select(found => found with { Via = found.Via.Insert(0, user) });
+            IEnumerable<Destination> forwards = Targets(user.Forwards, HeldBack.Contains(user))
+                .Select(found => found with { Via = found.Via.Insert(0, user) });
             bool keepsCopy = user.KeepsCopy || Locked.Contains(user);
             return owner is not null ? [mailbox] : keepsCopy ? forwards.Append(mailbox) : forwards;
         }

@@ -11,9 +11,10 @@ namespace MailCluster.Integration.MailModel;
 /// </summary>
 internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
 {
+    public const int SeedsPerCustomerRound = 3;
+
     private const int FirstRoundMessages = 8;
     private const int SecondRoundMessages = 3;
-    private const int SeedsPerCustomerRound = 3;
     private static readonly TimeSpan QueueTimeout = TimeSpan.FromSeconds(120);
 
     private readonly ModelSetup _setup = new(node, host);
@@ -69,7 +70,7 @@ internal sealed class ModelRun(ModelNode node, ModelHost host, Random random)
     {
         CustomerRound round = CustomerRound.Generate(host, random);
         string owner = round.LockedTenant is { } late ? $"tenants/{late.Domain}" : $"users/{round.Locked[0].Address}";
-        await node.MoveMxAsync(round.Departed.Domain);
+        await node.MoveMxAsync(round.Departed.Domain, round.Routing);
         await node.CallAsync(HttpMethod.Put, $"{owner}/lock", new { });
         foreach (ModelMessage message in round.Messages)
         {

@@ -43,7 +43,9 @@ internal static partial class PageTable
         new("/domains", Who.Staff),
         new("/domains?tenant={tenant}", Who.Staff) { IsShown = false },
         new("/domains/new", Who.Admins, new FormRow("add", Who.Admins, "domain=other.{domain}&tenant={tenant}")),
-        new("/domain?domain={domain}", Who.Staff, new FormRow("routing", Who.Host, "routing=auto")),
+        new("/domain?domain={domain}", Who.Staff,
+            new FormRow("routing", Who.Admins, "routing=remote"), new FormRow("reset-routing", Who.Host),
+            new FormRow("gateway", Who.Host, "networks=192.0.2.0/24")),
         new("/domain/settings?domain={domain}", Who.Staff,
             new FormRow("limits", Who.Admins, Limits), new FormRow("remove", Who.Admins, "name={domain}")),
         new("/domain/removed?domain={domain}", Who.Staff, new FormRow("restore", Who.Admins, "address=gone@{domain}"))

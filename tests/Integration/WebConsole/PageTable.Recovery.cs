@@ -40,7 +40,7 @@ internal static partial class PageTable
     private static async Task AddLinksAsync(ConsoleTenant tenant)
     {
         ConsoleTenant other = await tenant.Site.AddTenantAsync();
-        tenant.Site.Sql($"INSERT INTO recovery_address SELECT id, 'alice@gone.example', 0 {UserOf(other)}"
+        tenant.Site.Sql($"INSERT INTO recovery_address SELECT id, 'alice@gone.example', 0, 0 {UserOf(other)}"
             + Link("reset"u8, "1", other) + Link(Encoding.UTF8.GetBytes(tenant.Domain), "2", tenant));
 
         static string UserOf(ConsoleTenant owner) =>

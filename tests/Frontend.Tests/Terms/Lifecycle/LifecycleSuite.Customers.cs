@@ -75,7 +75,7 @@ public abstract partial class LifecycleSuite
         Assert.Null((await node.Service<TokenOperations>().AddAsync(boss, new("own"), Cancelled)).Refusal);
         _ = await node.Service<AccessOperations>().GrantAsync(boss, new([$"ann@{d}"]), Cancelled);
         await AddFactorAsync(login);
-        await node.SqlAsync("INSERT INTO recovery_address VALUES ($1, 'home@far.test', 0)", login);
+        await node.SqlAsync("INSERT INTO recovery_address VALUES ($1, 'home@far.test', 0, 0)", login);
         await node.SqlAsync("UPDATE administrator SET provider_subject = 'boss' WHERE id = $1", -login);
 
         var warnings = await node.OkAsync($"admin passwd boss@{d}");

@@ -94,7 +94,7 @@ public abstract partial class LifecycleSuite
         await node.AddTenantAsync(d);
         await node.OkAsync($"master-login grant ann@{other}");
         var master = await FindAsync($"ann@{other}");
-        await node.SqlAsync("INSERT INTO recovery_address VALUES ($1, $2, 0)", master.Id.Value, $"ann@{d}");
+        await node.SqlAsync("INSERT INTO recovery_address VALUES ($1, $2, 0, 0)", master.Id.Value, $"ann@{d}");
         var token = await TokenOfAsync(other);
 
         await node.Service<PasswordResets>().SendAsync(master.Address, new(IPAddress.Loopback, []), Cancelled);

@@ -137,6 +137,13 @@ public sealed class UpgradeCheckTests : IDisposable
         Assert.Matches("is delivered here", node.Admin("domain", "routing", "example.test"));
         node.Admin("domain", "follow-mx");
         Assert.Matches("goes to the MX", node.Admin("domain", "routing", "example.test"));
+        string[] unknownToPrevious =
+        [
+            "routing example.test gateway", "routing example.test remote", "gateway example.test 192.0.2.1",
+            "default-routing local",
+        ];
+        Assert.All(unknownToPrevious, line => Assert.Matches(
+            "until the upgrade is finished", AdminCommand.Try(node, ["domain", .. line.Split(' ')]).Output));
         Assert.False(UpgradeWitness.IsFinished(node));
     }
 
