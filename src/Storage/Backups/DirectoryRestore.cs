@@ -326,8 +326,8 @@ internal sealed class DirectoryRestore(
 
         var tenant = await PlaceTenantAsync(session).ConfigureAwait(false);
         var added = options.IsDryRun ? new DomainRecord(new(SettingsOwner.Absent), tenant.Record!.Id, saved.Name)
-            : await session.InsertDomainAsync(tenant.Record!.Name, saved.Name, Party.Host, time.GetUtcNow(), isNew: false)
-                .ConfigureAwait(false);
+            : await session.InsertDomainAsync(
+                tenant.Record!.Name, saved.Name, Party.Host, time.GetUtcNow(), isNew: false).ConfigureAwait(false);
 
         // A removed domain that is still kept gets its own keys back with its users. The saved ones may be outdated.
         if (await RemovedAccounts.FindAsync(session, ImportPlan.Postmaster, added).ConfigureAwait(false) is not null)

@@ -109,7 +109,8 @@ internal static class DirectoryFeatures
         new(
             "domain settings",
             OfDomain("domain_setting", "name").Copied(
-                DomainSettingRules.AuthorityOf, Text("name").Key(), Text("value", 65_536), Time("due").OrNull().Usage()) with
+                DomainSettingRules.AuthorityOf,
+                Text("name").Key(), Text("value", 65_536), Time("due").OrNull().Usage()) with
             {
                 FindObstacle = DomainSettingRules.FindObstacleAsync,
                 IsOfServer = static row => row["name"] is "relay" or DomainSettingStore.RelayTrust,

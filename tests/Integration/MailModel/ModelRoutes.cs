@@ -119,7 +119,7 @@ internal sealed partial class ModelRoutes(ModelHost host, bool isSecondRound = f
             return [new(address, way)];
         }
 
-        IEnumerable<Destination> Targets(IEnumerable<string> targets, bool waits = false) => targets.SelectMany(target =>
+        IEnumerable<Destination> Targets(IEnumerable<string> listed, bool waits = false) => listed.SelectMany(target =>
             target == $"{name}@{domain}"
                 ? [new Destination(target, way.Add(tenant)) { IsRelayed = true }]
                 : Expand(target, way.Add(tenant), owner, waits ? null : domain));
