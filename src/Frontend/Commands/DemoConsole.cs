@@ -55,5 +55,9 @@ internal sealed class DemoConsole(List<string[]> logins)
         terminal.Line($"Open the console: {(binding.Tls == WebTls.None ? "http" : "https")}://{endpoint}{Urls.Root}");
         terminal.Table(["Login", "Password", "Role"], logins, "");
         terminal.Line("The two users can log in there too.");
+        if (node.Options.Console.WebmailUrl is { } webmail)
+        {
+            terminal.Line($"Open webmail as one of them: {webmail}");
+        }
     }
 }
