@@ -57,6 +57,9 @@ x-node-environment: &node-environment
   MailCluster__Junk__Rspamd__Url: ${MAILCLUSTER_RSPAMD:+http://rspamd:11334}
   # The public name of this machine, for EHLO, MX records and mail clients. It is read from .env.
   MailCluster__Outbound__HostName:
+  # The public address of webmail, and whether it uses the console's login. Both are read from .env (docs/webmail.md).
+  MailCluster__Console__WebmailUrl:
+  MailCluster__Console__WebmailLogin:
   # Other names for mail clients and MX records (docs/clients.md).
   # MailCluster__Discovery__HostName: mail.example.org
   # MailCluster__Outbound__Exchangers__0: mail.example.org
@@ -165,7 +168,7 @@ services:
       edge:
         ipv4_address: 172.28.25.10
 
-  # Started only with "--profile webmail". Put a reverse proxy with TLS in front of it (docs/clients.md).
+  # Started only with "--profile webmail". Put a reverse proxy with TLS in front of it (docs/webmail.md).
   webmail:
     image: roundcube/roundcubemail:1.6.19-apache
     profiles: [webmail]
@@ -181,6 +184,8 @@ services:
       MAILCLUSTER_VERIFY_TLS: "false"
       # A proxy on this machine connects from the network's gateway address.
       MAILCLUSTER_PROXIES: 172.28.25.1
+      # If .env sets this to true, Roundcube deletes the contacts and settings of erased users.
+      MAILCLUSTER_ERASE_USERS:
       ROUNDCUBEMAIL_UPLOAD_MAX_FILESIZE: 25M
     configs:
       - source: roundcube

@@ -69,7 +69,7 @@ ingress:
   # The networks of the controller's pods, such as [10.244.0.0/16]. Their X-Forwarded-For headers are trusted.
   trustedProxies: []
 
-# Roundcube, with filters and password change (docs/clients.md).
+# Roundcube, with filters and password change (docs/webmail.md).
 webmail:
   enabled: false
   # This tag follows the releases of Roundcube 1.6. Set an exact version to choose when to upgrade.
@@ -77,6 +77,11 @@ webmail:
   # The name for an Ingress, which has the class and annotations of "ingress". If empty, there is only a service.
   host: ""
   tlsSecretName: ""
+  # Leads users through the console's login, and puts "Open webmail" on their first page. It sets Console.WebmailLogin,
+  # and Console.WebmailUrl to https://HOST/ unless the configuration has one.
+  consoleLogin: false
+  # Deletes Roundcube's contacts and settings of a user when the node confirms that the user is erased.
+  eraseUsers: false
   # The networks of Roundcube's and the ingress controller's pods, such as [10.244.0.0/16]. They may name a user's address.
   podNetworks: []
   # The largest attachment, in PHP's notation. The ingress controller must allow requests of this size too.

@@ -133,6 +133,19 @@ public sealed class ComposeTests
     }
 
     [Fact]
+    public void The_login_through_the_console_and_the_erasure_in_webmail_are_off_unless_the_env_file_sets_them()
+    {
+        var ofNode = File["services"]!["node1"]!["environment"]!.AsObject();
+        var ofWebmail = File["services"]!["webmail"]!["environment"]!.AsObject();
+
+        // Compose leaves out a variable without a value, so the previous release gets no key that it does not know.
+        Assert.Null(Assert.Single(ofNode, pair => pair.Key == "MailCluster__Console__WebmailUrl").Value);
+        Assert.Null(Assert.Single(ofNode, pair => pair.Key == "MailCluster__Console__WebmailLogin").Value);
+        Assert.Null(Assert.Single(ofWebmail, pair => pair.Key == "MAILCLUSTER_ERASE_USERS").Value);
+        Assert.False(ComposeNode.Options().Console.WebmailLogin);
+    }
+
+    [Fact]
     public void Every_referenced_resource_is_declared_and_every_declared_one_is_used()
     {
         foreach (var section in new[] { "volumes", "networks", "secrets", "configs" })

@@ -11,6 +11,17 @@
 {{- $accounts := $settings.Accounts | default dict }}
 {{- $trusted := concat ($accounts.TrustedNetworks | default list) (.Values.webmail.podNetworks | default list) }}
 {{- $_ := set $settings "Accounts" (set $accounts "TrustedNetworks" $trusted) }}
+{{- if .Values.webmail.consoleLogin }}
+{{- $console := $settings.Console | default dict }}
+{{- if not (include "mailcluster.setting" (list . "Console" "WebmailUrl")) }}
+{{- $host := required "webmail.consoleLogin needs webmail.host or Console.WebmailUrl." .Values.webmail.host }}
+{{- $_ := set $console "WebmailUrl" (printf "https://%s/" $host) }}
+{{- end }}
+{{- if not (include "mailcluster.setting" (list . "Console" "WebmailLogin")) }}
+{{- $_ := set $console "WebmailLogin" true }}
+{{- end }}
+{{- $_ := set $settings "Console" $console }}
+{{- end }}
 {{- end }}
 {{- if (.Values.rspamd).enabled }}
 {{- $host := printf "%s-rspamd" .Release.Name }}

@@ -79,6 +79,16 @@ spec:
             # The nodes' certificate does not name the service.
             - { name: MAILCLUSTER_VERIFY_TLS, value: "false" }
             - { name: MAILCLUSTER_PROXIES, value: {{ join "," $webmail.podNetworks | quote }} }
+            {{- if $webmail.eraseUsers }}
+            - { name: MAILCLUSTER_ERASE_USERS, value: "true" }
+            {{- end }}
+            {{- if and $webmail.consoleLogin (.Values.ingress).enabled }}
+            {{- range .Values.ingress.hosts | default list | first | list | compact }}
+            {{- if not (hasPrefix "*" .) }}
+            - { name: MAILCLUSTER_CONSOLE_URL, value: {{ printf "https://%s/console" . | quote }} }
+            {{- end }}
+            {{- end }}
+            {{- end }}
             {{- range $needed }}
             - { name: MAILCLUSTER_{{ upper . }}_PORT, value: {{ (get $listeners .).servicePort | quote }} }
             {{- end }}
