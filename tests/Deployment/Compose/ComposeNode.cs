@@ -13,9 +13,10 @@ internal static class ComposeNode
         Repository.Read("deploy/compose/mailcluster.json"),
         EnvironmentOf(YamlText.Document(Repository.Read("docker-compose.yml"))["services"]!["node1"]!, withOptions));
 
+    /// <summary>Like Compose, it leaves out a variable without a value, which only .env can set.</summary>
     /// <param name="withOptions">Whether the variables in "${VARIABLE:+value}" are set.</param>
     public static IEnumerable<KeyValuePair<string, string>> EnvironmentOf(JsonNode service, bool withOptions = false) =>
-        service["environment"]!.AsObject().Select(pair => KeyValuePair.Create(
+        service["environment"]!.AsObject().Where(pair => pair.Value is not null).Select(pair => KeyValuePair.Create(
             pair.Key,
             pair.Value.Text().Split(":+") is [['$', ..], var value] ? withOptions ? value[..^1] : ""
                 : pair.Value.Text()));

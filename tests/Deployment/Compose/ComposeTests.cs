@@ -238,6 +238,7 @@ public sealed class ComposeTests
             var objects = ProgramOptions.Load(
                 Repository.Read("deploy/compose/mailcluster.json"),
                 service["environment"]!.AsObject().Concat(added["environment"]!.AsObject())
+                    .Where(pair => pair.Value is not null)
                     .Select(pair => KeyValuePair.Create(pair.Key, Interpolate(pair.Value.Text())))).Store.Objects!;
 
             Assert.Equal(("mail", "s3.example.net"), (objects.Bucket, new Uri(objects.Endpoint).Host));

@@ -16,7 +16,7 @@ public sealed class WebmailValueTests
     {
         var manifests = await Chart.RenderAsync($"webmail: {{ {Enabled}, host: webmail.firm.test }}\n{Ingress}");
 
-        Assert.DoesNotContain("Webmail", manifests.Configuration, StringComparison.Ordinal);
+        Assert.DoesNotContain("Webmail", OfNodes(manifests).Configuration, StringComparison.Ordinal);
         Assert.DoesNotContain("MAILCLUSTER_ERASE_USERS", VariablesOf(manifests).Keys);
         Assert.DoesNotContain("MAILCLUSTER_CONSOLE_URL", VariablesOf(manifests).Keys);
     }
@@ -30,8 +30,8 @@ public sealed class WebmailValueTests
         var manifests = await Chart.RenderAsync(
             $"webmail: {{ {Enabled}, host: webmail.firm.test, consoleLogin: true }}\n{more}");
 
-        Assert.Equal(url, manifests.Options().Console.WebmailUrl);
-        Assert.True(manifests.Options().Console.WebmailLogin);
+        Assert.Equal(url, OfNodes(manifests).Options().Console.WebmailUrl);
+        Assert.True(OfNodes(manifests).Options().Console.WebmailLogin);
     }
 
     [Fact]
@@ -48,6 +48,9 @@ public sealed class WebmailValueTests
     public async Task The_console_login_without_an_address_is_refused() => Assert.Contains(
         "webmail.consoleLogin needs webmail.host",
         (await Chart.TryAsync($"webmail: {{ {Enabled}, consoleLogin: true }}")).Output, StringComparison.Ordinal);
+
+    private static Manifests OfNodes(Manifests manifests) => new(
+        [.. manifests.Objects.Where(item => !Manifests.NameOf(item).EndsWith("-webmail", StringComparison.Ordinal))]);
 
     private static Dictionary<string, string> VariablesOf(Manifests manifests) =>
         Assert.Single(manifests.Of("Deployment"))["spec"]!["template"]!["spec"]!["containers"]![0]!["env"].Items()
