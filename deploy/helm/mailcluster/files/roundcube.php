@@ -785,7 +785,7 @@ rcube_plugin_api::get_instance()->register_hook('ready', static function ($reque
 });
 
 // The preset for RCMCardDAV 5.1 (docs/webmail.md). The plugin reads presets only from a config.inc.php of its own. If
-// it has one, that file decides. Otherwise the plugin is turned on, and gets the preset before it handles the login.
+// that file is edited, it decides. Otherwise the plugin is turned on, and gets the preset before it handles the login.
 (static function (array &$config) {
     $address = (getenv('MAILCLUSTER_HOST') ?: 'localhost') . ':' . (getenv('MAILCLUSTER_WEB_PORT') ?: 443);
     $preset = $config['mailcluster_carddav'] = [
@@ -798,7 +798,10 @@ rcube_plugin_api::get_instance()->register_hook('ready', static function ($reque
         'fixed' => ['username', 'password', 'discovery_url', 'ssl_noverify', 'preemptive_basic_auth'],
     ];
     $home = RCUBE_PLUGINS_DIR . 'carddav';
-    if (!is_file("$home/src/Frontend/AdminSettings.php") || is_file("$home/config.inc.php")) {
+    // Composer creates that file as a copy of the sample.
+    $own = "$home/config.inc.php";
+    $isEdited = is_file($own) && (!is_file("$own.dist") || file($own) !== file("$own.dist"));
+    if (!is_file("$home/src/Frontend/AdminSettings.php") || $isEdited) {
         return;
     }
 

@@ -42,7 +42,6 @@ public sealed class WebmailRulesSite : IAsyncDisposable
         putenv('MAILCLUSTER_IMAPS_PORT={Site.Node.Endpoint("imaps").Port}');
         putenv('MAILCLUSTER_SIEVE_PORT={Site.Node.Endpoint("sieve").Port}');
         putenv('MAILCLUSTER_WEB_URL=http://{Site.Node.Endpoint("web")}');
-        putenv('MAILCLUSTER_CONSOLE_URL=https://mail.provider.test/console');
         include '{Programs.Root}/deploy/helm/mailcluster/files/roundcube.php';
         """));
 
