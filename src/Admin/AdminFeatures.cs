@@ -38,6 +38,7 @@ using MailCluster.Admin.Domains.ClientDiscovery;
 using MailCluster.Admin.Domains.DnsPublishing;
 using MailCluster.Admin.Domains.DnsRecords;
 using MailCluster.Admin.Domains.DomainClaims;
+using MailCluster.Admin.Domains.DomainSetups;
 using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Admin.Domains.RelayDomains;
 using MailCluster.Admin.Filters.JunkControl;
@@ -125,6 +126,8 @@ internal static class AdminFeatures
             PublishingEndpoints.Map, () => PublishingJson.Default, NameServerCommand.AddTo),
         new([typeof(RoutingOperations), typeof(DomainProofs), typeof(EarlyMail)], RoutingEndpoints.Map,
             () => RoutingJson.Default, RoutingCommands.AddTo),
+        new([typeof(SetupOperations), typeof(StuckDomainOperations), typeof(DomainSetupStore)], SetupEndpoints.Map,
+            () => SetupJson.Default, SetupCommands.AddTo),
         new([typeof(CertificateOperations), typeof(CertificateStore)], CertificateEndpoints.Map,
             () => CertificateJson.Default, CertificateCommand.AddTo),
         new(

@@ -35,7 +35,7 @@ public sealed partial class MailboxRuleTests
         "junk-kept-mail", "junk-lesson-review", "jmap-push",
 
         // These touch no mailbox. What they send passes the queue, which asks.
-        "dkim-activation", "dns-publishing", "domain-proofs", "held-forwards", "junk-history-expiry",
+        "dkim-activation", "dns-publishing", "domain-proofs", "domain-setups", "held-forwards", "junk-history-expiry",
         "junk-training", "rspamd-lessons", "junk-lesson-limit", "report-expiry", "report-sending", "webhooks",
         "greylist-expiry", "trace-retention", "audit-retention", "dkim-rotation", "mx-check", "certificate-orders",
         "directory-sync", "password-sealing", "daily-usage", "daily-usage-expiry", "upgrade-finish",

@@ -19,12 +19,12 @@ using Microsoft.Extensions.Logging;
 namespace MailCluster.Actors.Delivery;
 
 /// <summary>The features that take part in a delivery. A new one becomes a parameter here.</summary>
-/// <param name="RecordSubject">Adds the subject of a committed message to the trace.</param>
+/// <param name="Record">Notes a committed message for the trace and for the setup of its domains.</param>
 internal sealed record DeliveryFeatures(
     DeliveryFilters Filters, SpooledFilters SpooledFilters, SpooledInvitations Invitations, LocalCopies Copies,
     HeldMailboxes Held, SentCopies Sent, ArchiveCopies Archive, QuarantineSize Quarantine, LimitNotices Notices,
     Rerouting Rerouting, HostedCopies Hosted, WaitingForwards Forwards,
-    Func<AcceptedMessage, ValueTask> RecordSubject);
+    Func<AcceptedMessage, ValueTask> Record);
 
 /// <summary>Builds delivery for the node, the simulation and the actor tests. They supply stores and options.</summary>
 internal static class DeliveryServices

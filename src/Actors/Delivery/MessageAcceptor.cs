@@ -214,7 +214,7 @@ public sealed partial class MessageAcceptor
         Trace(plan, isSpooled);
         if (_spool.Features is { } features)
         {
-            await features.RecordSubject(plan.Message);
+            await features.Record(plan.Message);
         }
 
         if (_answers is not null)

@@ -11,6 +11,7 @@ using MailCluster.Admin.Access.Recovery;
 using MailCluster.Admin.Domains.DnsPublishing;
 using MailCluster.Admin.Domains.DnsRecords;
 using MailCluster.Admin.Domains.DomainClaims;
+using MailCluster.Admin.Domains.DomainSetups;
 using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Outbound.Dkim;
@@ -229,6 +230,7 @@ internal static class Composition
         services.AddSingleton<DkimActivation>().AddJobs<DkimActivation>(static keys => [keys.CreateJob()]);
         services.AddSingleton<PublishingJob>().AddJobs<PublishingJob>(static job => [job.CreateJob()]);
         services.AddSingleton<MxMonitor>().AddJobs<MxMonitor>(static monitor => [monitor.CreateJob()]);
+        services.AddSingleton<SetupProgress>().AddJobs<SetupProgress>(static setups => [setups.CreateJob()]);
         services.AddSingleton<OrderedDomains>().AddJobs<OrderedDomains>(static orders => [orders.CreateJob()]);
         services.AddSingleton<TenantNotices>().AddSingleton<LostAddressStore>().AddSingleton<LostAddresses>()
             .AddJobs<LostAddresses>(static addresses => [addresses.CreateJob()]);

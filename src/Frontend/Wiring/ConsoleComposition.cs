@@ -7,6 +7,7 @@ using MailCluster.Admin.Access.Sessions;
 using MailCluster.Frontend.Options;
 using MailCluster.Intake.Http;
 using MailCluster.Storage.Stores.Diagnosis;
+using MailCluster.Storage.Stores.Domains;
 using MailCluster.Storage.Stores.Terms;
 using MailCluster.Web.Hosting;
 
@@ -20,6 +21,9 @@ internal static partial class ConsoleComposition
         services.AddSingleton<IActivityStore, ActivityStore>().AddSingleton<LoginRecorder>();
         services.AddSingleton<DailyUsageStore>().AddSingleton(static provider => new SentRecorder(
             provider.GetRequiredService<DailyUsageStore>().AddSentAsync, provider.GetRequiredService<TimeProvider>()));
+        services.AddSingleton(static provider => new ArrivalRecorder(
+            provider.GetRequiredService<DomainSetupStore>().SetArrivedAsync,
+            provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton(static provider =>
         {
             var spool = provider.GetRequiredService<ISpoolStore>();

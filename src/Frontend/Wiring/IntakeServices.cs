@@ -36,11 +36,22 @@ internal static class IntakeServices
         services.AddDelivery(RemoteMail.HostNameOf(options));
         services.AddSingleton(new DeliveryOptions()).AddSingleton(new SpoolOptions());
         services.AddSingleton<MoveStore>();
-        services.AddSingleton<SubjectSettingStore>().AddSingleton<Func<AcceptedMessage, ValueTask>>(node =>
-            new SubjectRecorder(
-                node.GetRequiredService<MailProfiles>(), node.GetRequiredService<AccountDirectory>(),
-                node.GetRequiredService<MailTrace>()).RecordAsync);
+        services.AddSingleton<SubjectSettingStore>().AddSingleton(CreateRecorder);
         AddTrace(services, options.Trace);
+    }
+
+    /// <summary>Returns the function that delivery calls for each committed message.</summary>
+    private static Func<AcceptedMessage, ValueTask> CreateRecorder(IServiceProvider node)
+    {
+        var arrivals = node.GetRequiredService<ArrivalRecorder>();
+        var subjects = new SubjectRecorder(
+            node.GetRequiredService<MailProfiles>(), node.GetRequiredService<AccountDirectory>(),
+            node.GetRequiredService<MailTrace>());
+        return message =>
+        {
+            arrivals.Note(message);
+            return subjects.RecordAsync(message);
+        };
     }
 
     private static void AddTrace(IServiceCollection services, TraceOptions options) =>

@@ -72,6 +72,7 @@ internal static class JobServices
         [
             () => node.GetRequiredService<MailTrace>().FlushAsync(CancellationToken.None),
             node.GetRequiredService<ActivityRecorder>().FlushAsync,
+            node.GetRequiredService<ArrivalRecorder>().FlushAsync,
             node.GetRequiredService<LoginRecorder>().FlushAsync,
             node.GetRequiredService<SentRecorder>().FlushAsync,
             node.GetRequiredService<DownloadCounts>().FlushAsync,

@@ -151,6 +151,9 @@ internal static class DirectoryFeatures
             OwnRow(OwnerKind.Domain, Authority.Host, NotCopied("address_marks", "it marks work for this host"))),
         new("MX check", OfDomain("domain_mx", "name").Transient("it is looked up again")),
         new(
+            "domain setup",
+            OwnRow(OwnerKind.Domain, Authority.Host, NotCopied("in_setup setup_facts", "each host has its own setup"))),
+        new(
             "TLS certificates",
             OfDomain("certificate", "subject").LeftOut("each server orders its own from its CA"),
             OfDomain("certificate_key", "subject").Transient("it belongs to a certificate")),

@@ -80,6 +80,7 @@ public sealed class AdminRequestTests(AdminRequestTests.Fixture fixture) : IClas
         ("PUT", "domains/example.test/routing", """{"routing":"local"}"""),
         ("PUT", "domains/example.test/gateway", """{"networks":["192.0.2.0/24"]}"""),
         ("PUT", "default-routing", """{"routing":"auto"}"""),
+        ("PUT", "domains/example.test/setup/old-mail", """{"state":"skipped"}"""),
         ("PUT", $"users/{Ann}/recovery", RecoveryRoles.Address),
         ("PUT", "administrators/root/recovery", RecoveryRoles.Address),
         ("POST", $"users/{Ann}/invitation", RecoveryRoles.Invitation),

@@ -51,6 +51,9 @@ internal static class RoleTable
             Path = "pending-domains/new.{domain}", Before = [Claim],
         },
         new("POST domains/{domain}/dns", Who.ReadTenant),
+        new("POST domains/{domain}/setup", Who.ReadTenant),
+        new("PUT domains/{domain}/setup/old-mail", Who.ChangeTenant, "domain.setup", """{"state":"skipped"}"""),
+        new("GET stuck-domains", Who.ReadTenant) { Path = "stuck-domains?tenant={tenant}" },
         new("GET domains/{domain}/keys", Who.ReadTenant),
         new("POST domains/{domain}/keys", Who.ChangeTenant, "dkim"),
         new("DELETE domains/{domain}/keys/{selector}", Who.ChangeTenant, "dkim.remove")

@@ -16,6 +16,10 @@ internal sealed class LanguageOperations(CallerDirectory lookup, LanguageStore s
         lookup.Tenant(caller, Permission.ReadTenant, name, cancel)
             .RunAsync<LanguageView>(async tenant => ViewOf(await store.FindAsync(tenant.Id, cancel)));
 
+    /// <summary>Returns the tag that the caller's tenant has chosen. The host's staff have none.</summary>
+    public ValueTask<string?> FindOfOwnTenantAsync(Caller caller, CancellationToken cancel) =>
+        caller.Tenant is { } own ? store.FindAsync(own, cancel) : ValueTask.FromResult<string?>(null);
+
     public Task<Refusal?> SetUserAsync(Caller caller, string address, string language, CancellationToken cancel) =>
         lookup.User(caller, Permission.ChangeMailbox, address, cancel).Validate(() => Check(language))
         .RunAsync(async user =>

@@ -125,6 +125,36 @@ internal sealed class DomainClaimOperations(
         return await ActivateAsync(caller, "domain.verify", proved, cancellationToken);
     }
 
+    /// <summary>Returns the domain if it is active, the caller manages it, and no other tenant is named.</summary>
+    public async Task<DomainRecord?> FindActiveAsync(
+        Caller caller, string name, string? tenant, CancellationToken cancellationToken)
+    {
+        var domain = await lookup.FindDomainAsync(caller, name, cancellationToken);
+        if (domain is null || tenant is null)
+        {
+            return domain;
+        }
+
+        var named = await lookup.FindTenantAsync(caller, tenant, cancellationToken);
+        return named?.Id == domain.Tenant ? domain : null;
+    }
+
+    /// <summary>
+    /// Drops the refusal of a proof or an approval if the tenant has the domain by now. The host's own lookup may have
+    /// activated it while a page with the button was open.
+    /// </summary>
+    public async Task<Refusal?> UnlessActiveAsync(
+        Refusal? refusal, Caller caller, string name, string? tenant, CancellationToken cancellationToken)
+    {
+        if (refusal is null or { Kind: RefusalKind.Forbidden })
+        {
+            return refusal;
+        }
+
+        var active = await FindActiveAsync(caller, name, tenant, cancellationToken);
+        return active is null ? refusal : null;
+    }
+
     public async Task<Refusal?> ApproveAsync(
         Caller caller, string name, string? tenant, CancellationToken cancellationToken)
     {

@@ -26,7 +26,7 @@ internal static class DirectoryInserts
     public const int BatchRows = 2000;
 
     /// <summary>Adds the domain with its postmaster, and the tenant if it is new.</summary>
-    /// <param name="isNew">False for a domain that had a routing before, and so does not get the default.</param>
+    /// <param name="isNew">False for a domain that was in use before. It gets no default routing and no setup.</param>
     public static async ValueTask<DomainRecord> InsertDomainAsync(
         this ISqlSession session, string tenant, string domain, Party by, DateTimeOffset now, bool isNew = true)
     {
@@ -39,9 +39,10 @@ internal static class DirectoryInserts
 
         var id = await TakeIdsAsync(session, "domain", 1).ConfigureAwait(false);
         _ = await session.RunAsync(
-            "INSERT INTO domain (id, tenant, name, folded, owned_since, routing) VALUES ($1, $2, $3, $4, $5, $6)", id,
-            tenantId, domain, Folded.Domain(domain), now.ToUnixTimeMilliseconds(), (long)DomainRouting.Auto)
-            .ConfigureAwait(false);
+            "INSERT INTO domain (id, tenant, name, folded, owned_since, routing, in_setup) "
+            + "VALUES ($1, $2, $3, $4, $5, $6, $7)",
+            id, tenantId, domain, Folded.Domain(domain), now.ToUnixTimeMilliseconds(), (long)DomainRouting.Auto,
+            isNew ? 1L : 0L).ConfigureAwait(false);
         var added = new DomainRecord(new DomainId(id), new TenantId(tenantId), domain);
         if (isNew)
         {

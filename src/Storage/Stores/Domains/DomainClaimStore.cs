@@ -78,6 +78,20 @@ internal sealed class DomainClaimStore(ISqlEngine engine, TimeProvider time)
                 Read, tenant?.Value ?? 0, after.Tenant, after.Name, limit),
             cancellationToken);
 
+    /// <summary>Lists the claims from the newest tenant to the oldest, without those of terminated tenants.</summary>
+    /// <param name="before">The last row of the previous page, or null.</param>
+    public ValueTask<ImmutableArray<DomainClaim>> ListNewestAsync(
+        TenantId? tenant, (long Tenant, string Name)? before, int limit, CancellationToken cancellationToken) =>
+        engine.ReadAsync(
+            session => session.ListAsync(
+                $"""
+                {Rows}{Of(tenant)} AND (c.tenant, c.ascii_name) < ($2, $3)
+                AND NOT EXISTS (SELECT 1 FROM termination e WHERE e.tenant = c.tenant)
+                ORDER BY c.tenant DESC, c.ascii_name DESC LIMIT $4
+                """,
+                Read, tenant?.Value ?? 0, before?.Tenant ?? long.MaxValue, before?.Name ?? "", limit),
+            cancellationToken);
+
     /// <returns>Conflict if the tenant has too many claims.</returns>
     public Task<DirectoryChange> AddAsync(DomainClaim claim, CancellationToken cancellationToken) => engine.ChangeAsync(
         DirectoryScope.Of(claim.Tenant), default(ChangeNotice),
