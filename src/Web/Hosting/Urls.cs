@@ -29,6 +29,10 @@ internal static class Urls
 
     public static string Domain(string name, string tab = "") => To("/domain" + tab, ("domain", name));
 
+    /// <param name="tenant">The host's staff need it if several tenants claim the domain.</param>
+    public static string Setup(string domain, string? tenant = null) =>
+        To("/domain/setup", ("domain", domain), ("tenant", tenant));
+
     public static string Tenant(string? name, string tab = "") => To("/tenant" + tab, ("tenant", name));
 
     /// <summary>Returns the URL if it leads to a page of the console, and the start page otherwise.</summary>

@@ -42,6 +42,7 @@ internal static class Navigation
         new("Manage", "Domains", "globe", ReadsTenant,
         [
             new("Domains", "/domains") { Below = "/domain" },
+            new("In setup", "/domains/stuck"),
             new("Unreachable", "/domains/unreachable"),
             new("Pending domains", "/pending-domains"),
             new("Certificates", "/certificates") { Below = "/certificate" },

@@ -80,6 +80,7 @@ internal sealed class ConsoleDay(ConsoleTenant tenant, Dictionary<Who, ConsoleBr
         tenant.Site.Dns.AddText($"_dmarc.{tenant.Domain}", "v=DMARC1; p=reject");
         await admin.GoAsync("/");
         await admin.FollowAsync(tenant.Domain);
+        await admin.FollowAsync("DNS and settings");
         await admin.ExpectAsync("Published");
         await admin.ExpectAsync("Missing");
         await (await admin.Page.Browser.CreateCDPSessionAsync()).SendAsync("Browser.grantPermissions", new

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 using System.Text.Json;
 using MailCluster.Integration.Support;
@@ -12,6 +13,13 @@ internal static class ConsoleMail
     {
         using Dialogue smtp = Dialogue.Smtp(node.Smtp);
         return Send(smtp, from, to, bytes);
+    }
+
+    /// <summary>Delivers a message from outside to another server, such as a customer's filter.</summary>
+    public static void Deliver(IPEndPoint server, string to)
+    {
+        using Dialogue smtp = Dialogue.Smtp(server);
+        Send(smtp, "orders@shop.example", to, 2000);
     }
 
     /// <summary>Has a recipient refused.</summary>

@@ -43,6 +43,8 @@ internal static partial class PageTable
             new FormRow("verify", Who.Admins, "domain=new-{domain}&tenant={tenant}"),
             new FormRow("approve", Who.Host, "domain=new-{domain}&tenant={tenant}"),
             new FormRow("reject", Who.Admins, "domain=new-{domain}&tenant={tenant}")) { Prepare = AddAccessAsync },
+        new("/domain/setup?domain=new-{domain}&tenant={tenant}", Who.Staff,
+            new FormRow("verify", Who.Admins, "tenant={tenant}")) { Prepare = AddAccessAsync, IsShown = false },
         new("/audit", Who.LoggedIn),
         new("/audit?tenant={tenant}", Who.Staff) { Prepare = AddAccessAsync },
     ];
