@@ -18,6 +18,9 @@ internal sealed record IntakeClient(IPEndPoint Endpoint, bool IsListed, IIntakeL
     /// <summary>The current message is for a domain whose declared gateway the client is.</summary>
     public bool IsGateway { get; set; }
 
+    /// <summary>The client is in RelayFrom, and is the declared gateway of some domain.</summary>
+    public bool IsSharedRelay { get; set; }
+
     /// <summary>The client needs no login, and answers as the host. A gateway only passes on others' mail.</summary>
     public bool IsInRelayFrom => IsListed && !IsGateway;
 

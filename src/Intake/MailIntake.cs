@@ -194,15 +194,16 @@ internal sealed class MailIntake(
         var client = mail.Client;
         var body = mail.Body;
         var traits = TraitsOf(mail, inspected?.Findings);
+        var origin = inspected is null
+            ? ArrivalOrigin.Of(envelope, client.IsInRelayFrom)
+            : ArrivalOrigin.Of(inspected, envelope.From);
         return new(body.Body, body.Head, body.StoredOctets, body.Chunks, body.WireOctets, envelope, traits)
         {
             Source = client.Source,
             Span = mail.Span,
             Note = client.Sending?.Note,
             SharedSender = SharedSenderOf(client),
-            Origin = inspected is null
-                ? ArrivalOrigin.Of(envelope, client.IsInRelayFrom)
-                : ArrivalOrigin.Of(inspected, envelope.From),
+            Origin = ArrivalOrigin.WithoutSharedProof(origin, client),
         };
     }
 

@@ -33,7 +33,12 @@ internal sealed class RecipientResolver(
     {
         try
         {
-            client.IsGateway &= !isFirst;
+            if (isFirst)
+            {
+                client.IsGateway = false;
+                client.IsSharedRelay = client.IsListed && routes.Directory.Router is { } router
+                    && await router.IsAnyGatewayAsync(client.Endpoint.Address);
+            }
 
             // This also reads the domain, so that its gateway needs no further round trip.
             var verdict = await DecideAsync(client, user, helo, from, to, octets);
@@ -137,6 +142,12 @@ internal sealed class RecipientResolver(
         }
 
         var isUntrusted = user is null && !client.IsInRelayFrom;
+        if (isUntrusted && to.Domain is { } name
+            && await routes.Directory.FindHostedAsync(name, CancellationToken.None) is { } hosted)
+        {
+            routes.Directory.Router?.NoteArrival(hosted);
+        }
+
         var needsPolicyChecks = await policy.ConcernsAsync(to, local, isUntrusted, neighbour);
         if (!needsPolicyChecks)
         {

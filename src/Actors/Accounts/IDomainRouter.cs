@@ -18,4 +18,11 @@ internal interface IDomainRouter
     /// <param name="isMxHere">True if a transfer has already shown that the MX is this host.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     Task<bool> AwaitsProofAsync(string domain, bool isMxHere);
+
+    /// <summary>Returns whether the host has declared the client as the gateway of any domain.</summary>
+    /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
+    ValueTask<bool> IsAnyGatewayAsync(IPAddress client);
+
+    /// <summary>Starts a lookup if mail from another server suggests that the MX has moved here.</summary>
+    void NoteArrival(DomainRecord domain);
 }

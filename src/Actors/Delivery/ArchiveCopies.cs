@@ -67,7 +67,7 @@ internal sealed class ArchiveCopies(
         {
             var (mailbox, problem) = await ResolveAsync(target);
             var row = RowOf(original, target, mailbox, envelope.RequiresTls);
-            if (problem is null && returned is not null && target.IsRemote && loops.WasArchived(returned))
+            if (problem is null && returned is not null && await MayLeaveAsync(target) && loops.WasArchived(returned))
             {
                 problem = "the same message has come back from the archive before";
             }
@@ -208,7 +208,7 @@ internal sealed class ArchiveCopies(
     /// <summary>A local copy goes to the user's own mailbox, despite forwarding or a suspension.</summary>
     private async ValueTask<(MailboxId Mailbox, string? Problem)> ResolveAsync(ArchiveTarget target)
     {
-        if (target.IsRemote
+        if (await MayLeaveAsync(target)
             && !await directory.IsLocalAsync(DomainOf(target.Address), target.Tenant, CancellationToken.None))
         {
             return (default, null);
@@ -223,6 +223,18 @@ internal sealed class ArchiveCopies(
         var isRelayed = !user.Allows(MailboxAction.Archive)
             && await directory.FindHostedAsync(user.DomainName, CancellationToken.None) is { Relay: not null };
         return (isRelayed ? default : user.Id.Mailbox, null);
+    }
+
+    /// <summary>A local archive turns into a remote one only if its tenant's own domain has that routing.</summary>
+    private async ValueTask<bool> MayLeaveAsync(ArchiveTarget target)
+    {
+        if (target.IsRemote)
+        {
+            return true;
+        }
+
+        var domain = await directory.FindHostedAsync(DomainOf(target.Address), CancellationToken.None);
+        return domain is { Routing: DomainRouting.Remote } && domain.Tenant == target.Tenant;
     }
 
     private SpoolRow RowOf(SpoolRow original, ArchiveTarget target, MailboxId mailbox, bool requiresTls)

@@ -3,6 +3,7 @@ using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Actors.Tracing;
+using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Cluster;
 using MailCluster.Shared.Mailboxes;
@@ -169,7 +170,11 @@ internal sealed class Rerouting(
         && route.Kind is RouteKind.RelayHost or RouteKind.ForwardToRelayHost or RouteKind.Archive
         && await directory.FindOwnerAsync(row.Envelope.Recipient, CancellationToken.None) is { } user
         && IsAddressOf(user, row.Envelope.Recipient) && !user.Allows(MailboxAction.Relay)
-        && (route.Kind != RouteKind.Archive || route.Tenant == user.Tenant) ? user : null;
+        && (route.Kind != RouteKind.Archive || await IsArchiveHereAsync(route.Tenant, user)) ? user : null;
+
+    /// <summary>The archive's mailbox in a remote domain is no longer read.</summary>
+    private async ValueTask<bool> IsArchiveHereAsync(TenantId tenant, AccountRecord user) =>
+        tenant == user.Tenant && await directory.IsLocalAsync(user.DomainName, tenant, CancellationToken.None);
 
     /// <summary>The copy names the user, because the relay host would expand an alias for a second time.</summary>
     private SpoolRow Relayed(SpoolRow row, AccountRecord user)

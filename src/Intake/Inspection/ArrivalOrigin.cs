@@ -35,6 +35,13 @@ internal static class ArrivalOrigin
         return origin with { Sender = message.IsFromUntrustedClient ? AddressProof.None : AddressProof.Host };
     }
 
+    /// <summary>A gateway in RelayFrom may relay to other domains, but that does not prove its From.</summary>
+    public static MailOrigin WithoutSharedProof(MailOrigin origin, IntakeClient client)
+    {
+        var isProvedByAddress = origin.Author == AddressProof.Host;
+        return client.IsSharedRelay && isProvedByAddress ? origin with { Author = AddressProof.None } : origin;
+    }
+
     /// <summary>Returns what the sender checks prove about an outsider's message.</summary>
     public static MailOrigin Checked(OriginReport report, string? senderDomain)
     {

@@ -19,7 +19,7 @@ internal sealed class MessageFindings
     /// <summary>Why the message is junk, such as "a filter marked it as junk". Null if it is not.</summary>
     public string? JunkReason { get; set; }
 
-    /// <summary>Why the message may enter mailboxes here, but must not be forwarded. Null if it may be.</summary>
+    /// <summary>Why the message must stay in the mailboxes of its recipients' tenants. Null if it need not.</summary>
     public string? NoForwardReason { get; set; }
 
     /// <summary>A filter asked for quarantine, as virus scanners do. An allowed sender does not change that.</summary>

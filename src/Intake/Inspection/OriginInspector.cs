@@ -88,9 +88,17 @@ internal sealed class OriginInspector(
         return action != DmarcAction.None;
     }
 
-    /// <summary>All recipients must trust the client, or else one tenant's trust would apply to another.</summary>
+    /// <summary>
+    /// All recipients must trust the client, or else one tenant's trust would apply to another. A gateway's address
+    /// must never pass SPF, so the copies that leave its tenant are held back one by one instead.
+    /// </summary>
     private async ValueTask<bool> IsPassedOnAsync(ArrivedMessage message)
     {
+        if (message.Arrival.Client.IsGateway)
+        {
+            return true;
+        }
+
         foreach (var to in message.Envelope.Recipients)
         {
             if (!await directory.TrustsAsync(message.Client.Address, to.Path, to.Expansion).ConfigureAwait(false))

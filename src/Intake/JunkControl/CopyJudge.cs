@@ -14,7 +14,7 @@ namespace MailCluster.Intake.JunkControl;
 internal readonly record struct CopyFacts(
     DomainRecord? Domain, SenderEntry? Entry, ContentVerdict? Content, bool KnowsAuthor)
 {
-    /// <summary>Why the copy, which is a forward, must not leave. Null for other copies.</summary>
+    /// <summary>Why the copy must not leave the recipient's tenant. Null if it may, or does not.</summary>
     public string? NoForwardReason { get; init; }
 }
 
@@ -40,11 +40,18 @@ internal sealed class CopyJudge(
 
         // No sender list applies to the postmaster.
         var isOpen = RecipientChecks.IsPostmaster(to.Path);
-        var mailboxes = to.Mailboxes.ToLookup(mailbox =>
-            FactsOf(isOpen ? null : scope.Decide(matches, mailbox, senders), scope.TenantOf(mailbox), mailbox));
+        var mailboxes = to.Mailboxes.ToLookup(FactsOfMailbox);
         var remote = to.Elsewhere.ToLookup(FactsOfRemote);
         return mailboxes.Select(static group => group.Key).Union(remote.Select(static group => group.Key))
             .Select(facts => (to with { Mailboxes = [.. mailboxes[facts]], Elsewhere = [.. remote[facts]] }, facts));
+
+        CopyFacts FactsOfMailbox(MailboxId mailbox)
+        {
+            var entry = isOpen ? null : scope.Decide(matches, mailbox, senders);
+            var tenant = scope.TenantOf(mailbox);
+            var facts = FactsOf(entry, tenant, mailbox);
+            return tenant == domain?.Tenant ? facts : facts with { NoForwardReason = findings.NoForwardReason };
+        }
 
         CopyFacts FactsOfRemote(RemoteTarget far)
         {

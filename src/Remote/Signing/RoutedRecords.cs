@@ -6,6 +6,10 @@ namespace MailCluster.Remote.Signing;
 /// <summary>Adapts the expected DNS records to a domain whose MX is meant to lead elsewhere.</summary>
 internal static class RoutedRecords
 {
+    private const string PolicyExcludesMx =
+        "This host's MTA-STS policy does not allow the domain's MX, so senders may refuse to deliver. Set the policy's "
+        + "mode to none, and then remove this record.";
+
     public static bool WantsOwnMx(DomainRouting routing) =>
         routing is not (DomainRouting.Gateway or DomainRouting.Remote);
 
@@ -17,11 +21,16 @@ internal static class RoutedRecords
             return records;
         }
 
-        return
-        [
-            .. records.Where(record => IsOffered(record, routing))
-                .Select(record => record.Type == "MX" ? AdaptMx(record, routing, hosts) : record),
-        ];
+        var isMxElsewhere = records.Any(static record => record is { Type: "MX", State: RecordState.Different });
+        return [.. records.Where(record => IsOffered(record, routing)).Select(Adapt)];
+
+        PublishedRecord Adapt(PublishedRecord record) => record switch
+        {
+            { Type: "MX" } => AdaptMx(record, routing, hosts),
+            _ when isMxElsewhere && record.IsMtaSts() && hosts.Web is not null =>
+                record with { State = RecordState.Different, Why = PolicyExcludesMx },
+            _ => record,
+        };
     }
 
     /// <summary>

@@ -177,12 +177,12 @@ internal static class DirectoryFeatures
         },
     ];
 
-    /// <summary>A plan can raise limits. It belongs to the host, so another server may lack it.</summary>
     /// <summary>Only local is a choice. A domain without a routing is read as auto, which is not copied.</summary>
     private static DeclaredColumn LocalRouting() =>
         Number("routing", (long)DomainRouting.Auto, (long)DomainRouting.Local).Or((long)DomainRouting.Auto)
             with { ReadAs = $"nullif(routing, {DomainRouting.Unset:D})" };
 
+    /// <summary>A plan can raise limits. It belongs to the host, so another server may lack it.</summary>
     private static DeclaredTable Plan(OwnerKind owner) => OwnRow(owner, Authority.Trusted, Text("plan").OrNull()) with
     {
         FindObstacle = static async (session, row) =>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using System.Threading.Channels;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Profiles;
@@ -6,6 +7,7 @@ using MailCluster.Actors.Sending;
 using MailCluster.Actors.Sieve;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Domains.ClientDiscovery;
+using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Intake.SingleSignOn;
 using MailCluster.Remote;
 using MailCluster.Shared;
@@ -55,6 +57,7 @@ internal sealed class WarmNode
         await UseAsync(default(TenantId), SieveOwner.Host);
         await Service<AccountDirectory>().FindLoginAsync("nobody", Token);
         await Service<AccountDirectory>().ResolveAsync("postmaster", null, Token);
+        await Service<DeclaredGateways>().ContainsAsync(IPAddress.Loopback);
     }
 
     public async Task UseDomainAsync(string domain)

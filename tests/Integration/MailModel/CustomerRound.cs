@@ -36,6 +36,7 @@ internal sealed record CustomerRound(ModelTenant Departed, ModelUser[] Locked)
             {
                 Client = client,
                 User = user,
+                IsFromGateway = round.Routing == "gateway" && to == round.Departed,
                 Sender = sender,
                 From = sender,
                 Recipients = [$"{random.Pick(["ann", "bob", "info"])}@{to.Domain}"],

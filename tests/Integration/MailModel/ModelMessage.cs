@@ -42,6 +42,9 @@ internal sealed class ModelMessage(ModelHost host, int number, bool isSecondRoun
         && !(isSecondRound && user.Move != ModelMove.None);
 
     /// <summary>The envelope sender. It is empty for the null sender.</summary>
+    /// <summary>The client connects from the declared gateway of the recipient's domain.</summary>
+    public bool IsFromGateway { get; init; }
+
     public string Sender { get; set; } = "";
 
     public string From { get; set; } = "";

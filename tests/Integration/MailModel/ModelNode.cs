@@ -19,6 +19,7 @@ internal sealed partial class ModelNode : IAsyncDisposable
 {
     public const string Domain = "example.test";
     public const string Name = $"mx1.{Domain}";
+    public const string GatewayAddress = "127.0.0.7";
     public const string LinkPath = "/console/invitation";
     public const string Password = "a long enough phrase";
 
@@ -128,8 +129,7 @@ internal sealed partial class ModelNode : IAsyncDisposable
         await CallAsync(HttpMethod.Put, $"domains/{domain}/routing", new { routing });
         if (routing == "gateway")
         {
-            // All clients of the model connect from there, also the one in RelayFrom.
-            string[] networks = ["127.0.0.1"];
+            string[] networks = [GatewayAddress];
             await CallAsync(HttpMethod.Put, $"domains/{domain}/gateway", new { networks });
         }
     }
@@ -146,7 +146,8 @@ internal sealed partial class ModelNode : IAsyncDisposable
     /// <summary>Hands the message in, and records the replies in it.</summary>
     public async Task SendAsync(ModelMessage message)
     {
-        using TcpClient client = new() { NoDelay = true };
+        IPAddress source = message.IsFromGateway ? IPAddress.Parse(GatewayAddress) : IPAddress.Loopback;
+        using TcpClient client = new(new IPEndPoint(source, 0)) { NoDelay = true };
         await client.ConnectAsync(
             _node.Endpoint(message.Client switch
             {
@@ -242,7 +243,7 @@ internal sealed partial class ModelNode : IAsyncDisposable
         settings.Root["Jmap"] = new JsonObject { ["Enabled"] = true, ["AllowPlainHttp"] = true };
         JsonArray bindings = settings.Root["Smtp"]!["Bindings"]!.AsArray();
         (bindings[2]!["Name"], bindings[2]!["Role"], bindings[2]!["Tls"]) = ("relay", "Relay", "StartTls");
-        bindings[2]!["RelayFrom"] = new JsonArray("127.0.0.1");
+        bindings[2]!["RelayFrom"] = new JsonArray("127.0.0.1", GatewayAddress);
         foreach (JsonNode? binding in bindings)
         {
             binding!["RequireTlsForPlaintextAuth"] = false;

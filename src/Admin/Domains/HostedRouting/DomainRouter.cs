@@ -74,6 +74,17 @@ internal sealed class DomainRouter(
     public Task<bool> AwaitsProofAsync(string domain, bool isMxHere) =>
         services.GetRequiredService<EarlyMail>().AwaitsProofAsync(domain, isMxHere);
 
+    public ValueTask<bool> IsAnyGatewayAsync(IPAddress client) =>
+        services.GetRequiredService<DeclaredGateways>().ContainsAsync(client);
+
+    public void NoteArrival(DomainRecord domain)
+    {
+        if (domain.LastMx == MxLocation.Elsewhere && DecideBySettings(domain) is null)
+        {
+            _ = Begin(domain, isForced: false);
+        }
+    }
+
     public async Task<bool> IsBackupMxAsync(DomainRecord domain) =>
         await services.GetRequiredService<MxLocator>().FindAsync(domain.Name, countsBackups: true)
             is { Location: MxLocation.Here };

@@ -20,7 +20,7 @@ internal static class RoutingCommands
         var routing = Routing();
         var reset = new Option<bool>("--reset")
         {
-            Description = "Returns to the domain's first routing, and lets its tenant choose again",
+            Description = "Ends the choices of the host and the tenant, so that the tenant can choose again",
         };
         var json = JsonOption.ForObject(terminal);
         var command = new Command("routing", "Shows or sets where the mail for a domain goes")

@@ -22,7 +22,7 @@ internal static class RoutingEndpoints
         api.MapDelete("/domains/{domain}/routing",
                 (string domain, Caller caller, RoutingOperations routing, CancellationToken cancel) =>
                     routing.ResetAsync(caller, domain, cancel).NoContentAsync())
-            .Describe("resetRouting", "Gives a domain its first routing back, and lets its tenant choose", 404);
+            .Describe("resetRouting", "Ends the choices of a domain's routing, so that its tenant can choose", 404);
         api.MapPut("/domains/{domain}/gateway",
                 (string domain, GatewayRequest wanted, Caller caller, RoutingOperations routing,
                     CancellationToken cancel) =>

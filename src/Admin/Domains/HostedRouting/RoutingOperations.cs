@@ -82,7 +82,7 @@ internal sealed class RoutingOperations(
             return null;
         });
 
-    /// <summary>Ends all choices, so that the domain has its first routing, and its tenant may choose again.</summary>
+    /// <summary>Ends all choices. The domain gets the default from when it was added, or else auto.</summary>
     public Task<Refusal?> ResetAsync(Caller caller, string name, CancellationToken cancel) =>
         lookup.Domain(caller, Permission.ChangeHost, name, cancel).RunAsync(async domain =>
         {

@@ -30,7 +30,7 @@ internal sealed class GatewayCheck(DoctorContext context, MxLocator locator)
                 $"Name them: {declare}");
         }
 
-        if (_relayFrom.IsEmpty || domain.Routing == DomainRouting.Remote || !await MayRelayAsync(domain))
+        if (_relayFrom.IsEmpty || !await MayRelayAsync(domain))
         {
             return null;
         }
@@ -44,11 +44,17 @@ internal sealed class GatewayCheck(DoctorContext context, MxLocator locator)
             + $"Or, if the mail has moved: {context.Hints.Command($"domain routing {domain.Name} remote")}");
     }
 
-    /// <summary>A gateway often sends from other addresses than its MX has, but not from this machine.</summary>
     private async Task<bool> MayRelayAsync(DomainRecord domain)
     {
         var mx = await locator.FindAsync(domain.Name);
-        return mx.Addresses.Any(IPAddress.IsLoopback)
-            || (!mx.Addresses.IsEmpty && _relayFrom.Any(static network => !IPAddress.IsLoopback(network.BaseAddress)));
+        if (mx.Addresses.Any(address => _relayFrom.Any(network => network.Contains(address))))
+        {
+            return true;
+        }
+
+        // A gateway often sends from other addresses than its MX has, but not from this machine.
+        var isOnLoopback = mx.Addresses.Any(IPAddress.IsLoopback);
+        var listsOthers = _relayFrom.Any(static network => !IPAddress.IsLoopback(network.BaseAddress));
+        return domain.Routing != DomainRouting.Remote && !mx.Addresses.IsEmpty && (isOnLoopback || listsOthers);
     }
 }

@@ -1,3 +1,4 @@
+using MailCluster.Actors.JunkControl;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -30,6 +31,10 @@ internal sealed class RoutingStore(ISqlEngine engine)
         WHERE domain_mx.location <> excluded.location OR domain_mx.name <> excluded.name
         """;
 
+    /// <summary>The rows of a removed domain have its negated id.</summary>
+    private const string ListGateways =
+        $"SELECT DISTINCT value FROM domain_setting WHERE name = '{Gateway}' AND domain > 0";
+
     private const string ApplyDefault =
         $"INSERT INTO domain_setting (domain, name, value) SELECT $1, '{Initial}', routing FROM default_routing";
 
@@ -56,7 +61,7 @@ internal sealed class RoutingStore(ISqlEngine engine)
         DomainRouting? Choice(string name) => RoutingChoices.Parse(values?.GetValueOrDefault(name));
     }
 
-    /// <summary>Gives a new domain the host's default. A restored or renamed domain is not new.</summary>
+    /// <summary>Gives a new domain the host's default. A restored, exported or renamed one is not new.</summary>
     public static ValueTask<int> ApplyDefaultAsync(ISqlSession session, DomainId domain) =>
         session.RunAsync(ApplyDefault, domain.Value);
 
@@ -91,6 +96,15 @@ internal sealed class RoutingStore(ISqlEngine engine)
         await ChangeAsync(
             domain, session => session.RunAsync(SetLocation, domain.Id.Value, domain.Name, (long)location),
             CancellationToken.None).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the networks of all domains' gateways, or null if there is none.</summary>
+    public async ValueTask<GatewayNetworks?> ListGatewaysAsync(CancellationToken cancel)
+    {
+        var lists = await engine.ReadAsync(
+            static session => session.ListAsync(ListGateways, static row => row.Text(0)), cancel).ConfigureAwait(false);
+        var networks = lists.SelectMany(static list => list.Split(' ')).Distinct().Order(StringComparer.Ordinal);
+        return lists.IsEmpty ? null : new(string.Join(' ', networks));
     }
 
     public async ValueTask<DomainRouting> FindDefaultAsync(CancellationToken cancel)

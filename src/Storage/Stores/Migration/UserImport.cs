@@ -233,8 +233,10 @@ internal static class UserImport
     private static async ValueTask<DomainRecord> WriteAsync(
         ISqlSession session, DirectoryImport import, PlannedDomain domain, string tenant, DateTimeOffset now)
     {
+        // The domain of an export was in use, and brings its own routing.
         var record = domain.Record
-            ?? await session.InsertDomainAsync(tenant, domain.Name, import.AddedBy, now).ConfigureAwait(false);
+            ?? await session.InsertDomainAsync(tenant, domain.Name, import.AddedBy, now, isNew: import.Export is null)
+                .ConfigureAwait(false);
 
         // Only the postmaster can exist already: it came with the domain and has no password yet.
         var users = domain.NewUsers.ToLookup(user => domain.Users.ContainsKey(Folded.LocalPart(user.LocalPart)));

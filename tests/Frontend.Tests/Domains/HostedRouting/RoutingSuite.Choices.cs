@@ -66,6 +66,8 @@ public abstract partial class RoutingSuite
     {
         var old = await node.AddTenantAsync();
         var ordered = await OrderAsync();
+        var exported = await node.AddTenantAsync();
+        var export = await ExportAndRemoveAsync(exported);
         string added;
 
         Has("New domains get the routing gateway", await node.OkAsync("domain default-routing gateway"));
@@ -73,6 +75,7 @@ public abstract partial class RoutingSuite
         {
             added = await node.AddTenantAsync();
             await ProveAsync(ordered);
+            await node.OkAsync($"import export {export}");
             await node.OkAsync($"domain rename {old} {node.NewName()}");
         }
         finally
@@ -81,6 +84,7 @@ public abstract partial class RoutingSuite
         }
 
         Assert.Equal(("auto", null), await ChoiceAsync(old));
+        Assert.Equal(("auto", null), await ChoiceAsync(exported));
         Assert.Equal(("gateway", null), await ChoiceAsync(added));
         Assert.Equal(("gateway", null), await ChoiceAsync(ordered));
         Assert.Equal(("auto", null), await ChoiceAsync(await node.AddTenantAsync()));
@@ -98,12 +102,9 @@ public abstract partial class RoutingSuite
         string routing, string option, string imported)
     {
         var d = await node.AddTenantAsync();
-        var export = node.NewPath();
         await node.OkAsync($"domain routing {d} {routing}");
         await node.OkAsync($"domain gateway {d} 192.0.2.0/24");
-        await node.OkAsync($"export tenant {d} {export}");
-        await node.OkAsync($"domain remove {d} --with-users");
-        await node.OkAsync($"tenant remove {d}");
+        var export = await ExportAndRemoveAsync(d);
 
         await node.RunAsync($"import export {export} {option}".TrimEnd());
 
@@ -132,6 +133,15 @@ public abstract partial class RoutingSuite
 
     [GeneratedRegex("mailcluster-verification=[0-9a-f]+")]
     private static partial Regex ProofText();
+
+    private async Task<string> ExportAndRemoveAsync(string domain)
+    {
+        var export = node.NewPath();
+        await node.OkAsync($"export tenant {domain} {export}");
+        await node.OkAsync($"domain remove {domain} --with-users");
+        await node.OkAsync($"tenant remove {domain}");
+        return export;
+    }
 
     private async Task<(string Routing, string? ChosenBy)> ChoiceAsync(string domain)
     {

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text;
 using MailCluster.Actors.JunkControl;
 using MailCluster.Admin.Domains.DnsRecords;
@@ -58,17 +59,21 @@ public abstract partial class RoutingSuite
     {
         var d = await node.AddTenantAsync();
         using var gateway = node.MoveMx(d);
-        await node.OkAsync($"domain dns {d}");
+        var records = node.Service<DomainRecordOperations>();
+        var before = (await records.CheckAsync(Caller.Host, d, Cancelled)).Value!;
+        var policy = before.Records.Single(static record => record.Purpose == "MTA-STS");
         Has(d, await node.OkAsync("domain unreachable"));
 
         await node.OkAsync($"domain routing {d} gateway");
 
         Assert.DoesNotContain($"{d}\t", await node.OkAsync("domain unreachable"), StringComparison.Ordinal);
-        var found = (await node.Service<DomainRecordOperations>().CheckAsync(Caller.Host, d, Cancelled)).Value!;
+        var found = (await records.CheckAsync(Caller.Host, d, Cancelled)).Value!;
         var mx = Assert.Single(found.Records, static record => record.Type == "MX");
         Assert.Equal(("right", mx.Found), (mx.State, mx.Wanted));
         Has("pass the mail on to out.host.test", mx.Why);
         Assert.DoesNotContain("mta-sts", found.Zone, StringComparison.Ordinal);
+        node.Dns.AddText($"_mta-sts.{d}", policy.Wanted);
+        Has("policy does not allow the domain's MX", await node.OkAsync($"domain dns {d}"));
     }
 
     /// <summary>The gateway sends from another address than its MX has.</summary>
@@ -89,14 +94,15 @@ public abstract partial class RoutingSuite
 
         await RelayAsync($"ann@{d}", from: $"ann@{victim}");
         await RelayAsync($"out@{d}", from: $"ann@{victim}");
-        await ArrivesAsync(far, $"kim@{home}");
         await RelayAsync($"lee@{home}", from: $"ann@{victim}");
         await ArrivesAsync(far, $"kim@{home}", $"lee@{home}");
+        await RelayAsync($"max@{home}", from: $"ann@{victim}", source: IPAddress.Loopback);
+        await ArrivesAsync(far, $"kim@{home}", $"lee@{home}", $"max@{home}");
 
         await node.WaitForMessagesAsync($"ann@{d}", 1);
         Assert.Empty(gateway.Taken);
-        Assert.DoesNotContain($"d={victim}", far.Taken[0].Text, StringComparison.Ordinal);
-        Has($"d={victim}", far.Taken[1].Text);
+        var signed = far.Taken.Where(mail => mail.Text.Contains($"d={victim}", StringComparison.Ordinal));
+        Assert.Equal([$"max@{home}"], signed.SelectMany(static mail => mail.Recipients));
         Assert.StartsWith("550 5.1.1", Assert.Single(await AskAsync("relay", $"nobody@{d}")), StringComparison.Ordinal);
     }
 
@@ -149,6 +155,23 @@ public abstract partial class RoutingSuite
         await ArrivesAsync(far, $"ann@{home}", $"bob@{home}", $"out@{home}");
         Assert.All(far.Taken, static mail => Has("Subject: Without a policy", mail.Text));
         await WaitForTraceAsync($"out@{d}", "mail from a gateway is not forwarded");
+    }
+
+    /// <summary>postal#902: the SPF record of a filter's customer allows all its other customers too.</summary>
+    [Fact]
+    public async Task An_alias_into_another_tenant_lets_a_gateway_pass_no_spf_and_costs_nobody_else_the_inbox()
+    {
+        var d = await node.AddTenantAsync();
+        var other = await node.AddTenantAsync();
+        node.Dns.AddText(d, $"v=spf1 ip4:{TestClient.EndPoint.Address} -all");
+        node.Dns.AddText($"_dmarc.{d}", "v=DMARC1; p=reject");
+        await node.OkAsync($"domain gateway {d} {TestClient.EndPoint.Address}");
+        await node.OkAsync($"alias add cross@{d} ann@{other}");
+
+        await node.ReceiveAsync($"ann@{d}, cross@{d}", from: $"boss@{d}");
+
+        Assert.Equal(["INBOX"], await FoldersAsync($"ann@{d}", 1));
+        Assert.Equal(["Junk"], await FoldersAsync($"ann@{other}", 1));
     }
 
     [Fact]

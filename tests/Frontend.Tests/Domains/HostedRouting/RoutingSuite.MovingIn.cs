@@ -1,6 +1,8 @@
 using MailCluster.Actors.Accounts;
+using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Tests.Support;
 using MailCluster.Remote.Routing;
+using MailCluster.Shared.Sending;
 using MailCluster.Testing;
 using MailCluster.Testing.Dns;
 using MailKit;
@@ -93,6 +95,23 @@ public abstract partial class RoutingSuite
         await WaitForChecksAsync();
         await node.WaitForMessagesAsync($"ann@{d}", 1);
         await node.WaitForMessagesAsync($"bob@{d}", 1);
+    }
+
+    [Fact]
+    public async Task Mail_from_another_server_makes_the_node_look_at_an_mx_that_was_elsewhere()
+    {
+        var d = node.NewName();
+        using var far = node.MoveMx(d);
+        await node.AddTenantAsync(d);
+        var store = node.Service<IDirectoryStore>();
+        await Until.TrueAsync(async () => await LastMxAsync() == MxLocation.Elsewhere);
+        PointHere(d);
+
+        await node.ReceiveAsync($"ann@{d}");
+
+        await Until.TrueAsync(async () => await LastMxAsync() == MxLocation.Here);
+
+        async Task<MxLocation> LastMxAsync() => (await store.FindDomainAsync(d, Cancelled))!.LastMx;
     }
 
     [Fact]

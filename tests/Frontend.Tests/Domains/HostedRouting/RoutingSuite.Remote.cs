@@ -93,6 +93,20 @@ public abstract partial class RoutingSuite
         Assert.Empty(far.Taken);
     }
 
+    [Fact]
+    public async Task An_archive_in_a_domain_that_becomes_remote_follows_it()
+    {
+        var (d, shop) = await AddTwoDomainsAsync();
+        using var far = node.MoveMx(d);
+        await node.OkAsync($"tenant archive {d} bob@{d}");
+        await node.OkAsync($"domain routing {d} remote");
+
+        await node.ReceiveAsync($"sam@{shop}");
+
+        await ArrivesAsync(far, $"bob@{d}");
+        await node.WaitForMessagesAsync($"bob@{d}", 0);
+    }
+
     /// <summary>The second domain of the tenant has the user sam.</summary>
     private async Task<(string First, string Second)> AddTwoDomainsAsync()
     {

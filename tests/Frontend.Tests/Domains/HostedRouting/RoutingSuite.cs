@@ -65,17 +65,11 @@ public abstract partial class RoutingSuite(RoutingNode node)
         node.Dns.AddExchanger(domain, 10, "out.host.test");
     }
 
-    private async Task<SmtpClient> ConnectAsync(string listener)
-    {
-        var client = new SmtpClient { LocalEndPoint = TestClient.EndPoint };
-        await client.ConnectAsync("127.0.0.1", node.At(listener).Port, SecureSocketOptions.None, Cancelled);
-        return client;
-    }
-
     /// <summary>Sends as a client in RelayFrom.</summary>
-    private async Task RelayAsync(string to, string from = "www@sink.test")
+    private async Task RelayAsync(string to, string from = "www@sink.test", IPAddress? source = null)
     {
-        using var client = await ConnectAsync("relay");
+        using var client = new SmtpClient { LocalEndPoint = source is null ? TestClient.EndPoint : new(source, 0) };
+        await client.ConnectAsync("127.0.0.1", node.At("relay").Port, SecureSocketOptions.None, Cancelled);
         await LifecycleNode.SendAsync(client, from, to);
     }
 
