@@ -1,6 +1,4 @@
-using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Domains;
-using MailCluster.Storage.Stores.Migration.Settings;
 
 namespace MailCluster.Storage.Declarations;
 

@@ -2,7 +2,6 @@ using System.Globalization;
 using MailCluster.Actors.Jobs;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Access.Recovery;
-using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Sending;
 using MailCluster.Shared.Translations;

@@ -3,7 +3,6 @@ using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Tests.Support;
 using MailCluster.Remote.Routing;
 using MailCluster.Shared.Sending;
-using MailCluster.Testing;
 using MailCluster.Testing.Dns;
 using MailKit;
 using Xunit;

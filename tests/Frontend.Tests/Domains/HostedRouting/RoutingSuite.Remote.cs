@@ -1,5 +1,4 @@
 using MailCluster.Frontend.Tests.Support;
-using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Frontend.Tests.Domains.HostedRouting;

@@ -9,7 +9,6 @@ using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Tests.Support;
 using MailCluster.Frontend.Tests.Terms.Lifecycle;
 using MailCluster.Integration.Support;
-using MailCluster.Testing;
 using MailKit.Net.Smtp;
 using MailKit.Security;
 using Microsoft.Extensions.DependencyInjection;

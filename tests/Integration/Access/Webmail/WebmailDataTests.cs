@@ -1,4 +1,3 @@
-using MailCluster.Integration.Support;
 using MailCluster.Integration.WebConsole;
 using Xunit;
 

@@ -29,7 +29,7 @@ public class WebmailSite : IAsyncDisposable
         {
             settings.Root["Sieve"] = JsonNode.Parse("""{ "Bindings": [{ "Endpoint": "127.0.0.1:0" }] }""");
             settings.Root["Accounts"]!["TrustedNetworks"] = new JsonArray("127.0.0.1");
-            settings.Root["Console"] = new JsonObject
+            settings.Root[nameof(Console)] = new JsonObject
             {
                 ["ProviderName"] = Provider,
                 ["WebmailUrl"] = Address.ToString(),
