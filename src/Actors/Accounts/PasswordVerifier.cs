@@ -7,7 +7,7 @@ using MailCluster.Shared.Text;
 
 namespace MailCluster.Actors.Accounts;
 
-/// <summary>What a password is checked for, which decides the kinds of password that count.</summary>
+/// <summary>The purpose of a password check, which decides the kinds of password that count.</summary>
 internal enum PasswordUse
 {
     /// <summary>Mail protocols accept the main password only if no second factor is set up or required.</summary>

@@ -34,7 +34,7 @@ internal sealed class ReachedCommands
     private readonly TestEvaluator _farFuture;
     private readonly List<ReachedCommand> _found = [];
 
-    /// <summary>What remains after the "stop" commands so far. One that depends on the message is ignored.</summary>
+    /// <summary>The reach after the "stop" commands so far, except those that depend on the message.</summary>
     private Reach _unstopped = Reach.Always;
 
     private ReachedCommands(DateTimeOffset now)

@@ -8,7 +8,7 @@ using MailCluster.Storage.Stores.Access;
 
 namespace MailCluster.Admin.Access.Webmail;
 
-/// <summary>What webmail receives for a ticket.</summary>
+/// <summary>The user and the password that webmail receives for a ticket.</summary>
 internal sealed record WebmailCredential(AccountId User, string Password);
 
 /// <summary>

@@ -9,7 +9,7 @@ using MailCluster.Storage.Stores.Terms;
 
 namespace MailCluster.Storage.Stores.Domains;
 
-/// <summary>What is known about a domain's setup and stored nowhere else. The numbers are stored.</summary>
+/// <summary>The facts about a domain's setup that are stored nowhere else. The numbers are stored.</summary>
 [Flags]
 internal enum SetupFacts
 {
