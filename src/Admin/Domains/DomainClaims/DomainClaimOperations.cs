@@ -144,7 +144,7 @@ internal sealed class DomainClaimOperations(
     /// activated it while a page with the button was open.
     /// </summary>
     public async Task<Refusal?> UnlessActiveAsync(
-        Refusal? refusal, Caller caller, string name, string? tenant, CancellationToken cancellationToken)
+        Caller caller, string name, string? tenant, Refusal? refusal, CancellationToken cancellationToken)
     {
         if (refusal is null or { Kind: RefusalKind.Forbidden })
         {
