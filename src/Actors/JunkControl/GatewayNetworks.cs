@@ -21,7 +21,7 @@ internal sealed record GatewayNetworks(string Stored)
     /// <summary>The text and the parsed networks together take about this much for each character.</summary>
     private const int BytesPerCharacter = 8;
 
-    private IPNetwork[]? _networks;
+    private readonly IPNetwork[] _networks = [.. Stored.Split(' ').Select(Parse).OfType<IPNetwork>()];
 
     /// <summary>The memory that a cached list takes.</summary>
     public long Bytes => (long)Stored.Length * BytesPerCharacter;
@@ -31,11 +31,7 @@ internal sealed record GatewayNetworks(string Stored)
     public string[] ToTexts() => Stored.Split(' ');
 
     /// <param name="client">An IPv4 address must not be mapped to IPv6.</param>
-    public bool Contains(IPAddress client)
-    {
-        _networks ??= [.. ToTexts().Select(Parse).OfType<IPNetwork>()];
-        return Array.Exists(_networks, network => network.Contains(client));
-    }
+    public bool Contains(IPAddress client) => Array.Exists(_networks, network => network.Contains(client));
 
     public bool Equals(GatewayNetworks? other) => Stored == other?.Stored;
 
