@@ -345,12 +345,20 @@ public sealed partial class DoctorTests : IAsyncLifetime
         var undeclared = await DoctorAsync();
         await ChangeAsync((store, domain) => store.SetByHostAsync(domain, DomainRouting.Gateway, true, Cancelled));
         var withoutNetworks = await DoctorAsync();
+        await using (var store = await _host.OpenStoreAsync())
+        {
+            var domain = await store.Directory.FindDomainAsync("example.org", Cancelled);
+            await new DomainSettingStore(store.Engine).SetTrustAsync(domain!, "198.51.100.0/24", Cancelled);
+        }
+
+        var onlyTrusted = await DoctorAsync();
         await ChangeAsync((store, domain) => store.SetGatewayAsync(domain, "198.51.100.0/24", Cancelled));
         var declared = await DoctorAsync();
 
         withoutRelay.AssertProblem("domains", "error", "The preferred MX is another host");
         Assert.Contains(undeclared.Problems, one => one.Message.Contains("forged From", StringComparison.Ordinal));
         withoutNetworks.AssertProblem("domains", "warning", "domain gateway example.org");
+        onlyTrusted.AssertProblem("domains", "warning", "domain gateway example.org");
         Assert.DoesNotContain(declared.Problems, one => one.Check == "domains");
 
         async Task ChangeAsync(Func<RoutingStore, DomainRecord, Task> change)

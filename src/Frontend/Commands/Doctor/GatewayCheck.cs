@@ -23,7 +23,8 @@ internal sealed class GatewayCheck(DoctorContext context, MxLocator locator)
         var declare = context.Hints.Command($"domain gateway {domain.Name} NETWORK...");
         if (domain.Routing == DomainRouting.Gateway)
         {
-            return domain.TrustedServers is not null ? null : Finding.Warning(
+            // Trusted servers stand in for the networks, but only for the domain's own recipients.
+            return domain.TrustedServers is not null && _relayFrom.IsEmpty ? null : Finding.Warning(
                 domain.Name,
                 "The routing is gateway, but its networks are not named. Its mail can fail SPF and DMARC, and counts "
                 + "as the host's own if RelayFrom lists it.",
