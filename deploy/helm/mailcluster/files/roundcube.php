@@ -94,22 +94,20 @@ final class MailClusterRows
         return strpos($row['mail_host'] ?? '', self::ASIDE) === 0;
     }
 
-    /** Returns whether the row that this name would open belongs to a known person. */
-    public function hasOwner(string $name, string $host): bool
+    /** Returns whether this name would open a row, and the node has ever identified a user for this database. */
+    public function needsNode(string $name, string $host): bool
     {
-        return (bool) $this->rows(
-            "SELECT 1 FROM $this->users u JOIN $this->ids f ON f.user_id = u.user_id"
-            . ' WHERE u.username = ? AND u.mail_host = ? AND f.context LIKE ?',
-            $name, $host, self::CONTEXT . '%');
+        return $this->rows("SELECT 1 FROM $this->users WHERE username = ? AND mail_host = ?", $name, $host)
+            && $this->rows("SELECT 1 FROM $this->ids WHERE context LIKE ? LIMIT 1", self::CONTEXT . '%');
     }
 
     /**
      * Gives the name to the user's row, and sets another person's row of that name aside.
      *
      * @param array[] $periods The names under which the user may have a row without an owner, with their times.
-     * @return bool Whether the user has a row.
+     * @return ?string The name that the row had until now, or null if the user has no row.
      */
-    public function claim(array $user, string $name, string $host, array $periods): bool
+    public function claim(array $user, string $name, string $host, array $periods): ?string
     {
         $own = $this->findOwn($user, $name, $host) ?? $this->findUnowned($periods, $host);
         $holders = $this->rows(
@@ -118,10 +116,13 @@ final class MailClusterRows
         foreach (array_column($holders, 'user_id') as $other) {
             $this->run("UPDATE $this->users SET mail_host = ? WHERE user_id = ?", self::ASIDE . "$other/$host", $other);
         }
-        if ($own !== null) {
-            $this->run("UPDATE $this->users SET username = ?, mail_host = ? WHERE user_id = ?", $name, $host, $own);
+        if ($own === null) {
+            return null;
         }
-        return $own !== null;
+
+        $former = $this->rows("SELECT username FROM $this->users WHERE user_id = ?", $own)[0]['username'];
+        $this->run("UPDATE $this->users SET username = ?, mail_host = ? WHERE user_id = ?", $name, $host, $own);
+        return $former;
     }
 
     public function setOwner(int $row, array $user): void
@@ -228,26 +229,65 @@ final class MailClusterRows
 /** Copies a user's name, addresses and language. Only changes on the node replace what the user has set here. */
 final class MailClusterProfile
 {
-    public static function apply(array $user, bool $isNew): void
+    /** @param ?string $formerName The name that the row had before this login, or null if the row is new. */
+    public static function apply(array $user, ?string $formerName): void
     {
         $rcmail = rcmail::get_instance();
-        $before = $rcmail->user->get_prefs()['mailcluster_profile'] ?? ['names' => [], 'language' => null];
-        $now = ['names' => [], 'language' => $user['language'] ?? null];
-        foreach (isset($user['mailbox']) ? [] : $user['identities'] as $identity) {
-            $now['names'][self::fold($identity['address'])] = mb_substr($identity['name'], 0, 128);
-        }
+        $before = $rcmail->user->get_prefs()['mailcluster_profile']
+            ?? ['names' => self::firstNames($user, $formerName ?? $rcmail->user->get_username()), 'language' => null];
+        $now = ['names' => self::namesOf($user), 'language' => $user['language'] ?? null];
         if ($rcmail->config->get('identities_level') > 1) {
             $now['names'] = array_slice($now['names'], 0, 1);
         }
         self::updateIdentities($rcmail->user, $before['names'], $now['names']);
 
         $language = $now['language'] !== $before['language'] ? $now['language'] : null;
-        $language ??= $isNew ? $user['defaultLanguage'] ?? null : null;
+        $language ??= $formerName === null ? $user['defaultLanguage'] ?? null : null;
         if ($language !== null) {
             // Saving any preference also stores the session's language.
             $rcmail->load_language(strtr($language, '-', '_'));
         }
         $rcmail->user->save_prefs(['mailcluster_profile' => $now]);
+    }
+
+    /** The login to another mailbox sends as that mailbox if the person may, and otherwise as the person. */
+    private static function namesOf(array $user): array
+    {
+        $names = [];
+        foreach ($user['identities'] as $identity) {
+            $names[self::fold($identity['address'])] = mb_substr($identity['name'], 0, 128);
+        }
+        if (!isset($user['mailbox'])) {
+            return $names;
+        }
+        return array_intersect_key($names, [self::fold($user['mailbox']) => '']) ?: array_slice($names, 0, 1);
+    }
+
+    /** Roundcube makes a row's name its first identity. That is wrong for a former address or another mailbox. */
+    private static function firstNames(array $user, string $rowName): array
+    {
+        $former = array_map([self::class, 'fold'], array_column(array_slice($user['periods'], 1), 'address'));
+        $isWrong = isset($user['mailbox']) || in_array(self::fold($rowName), $former, true);
+        return $isWrong ? [self::fold($rowName) => ''] : [];
+    }
+
+    /** Returns the new address for each one that a rename of the user, or of the user's domain, has changed. */
+    private static function renamed(array $before, array $now): array
+    {
+        $former = array_key_first($before);
+        $present = array_key_first($now);
+        if ($former === null || $present === null || $former === $present) {
+            return [];
+        }
+
+        $renamed = [$former => $present];
+        foreach (array_keys(array_diff_key($before, $now)) as $address) {
+            $moved = substr($address, 0, strrpos($address, '@')) . strrchr($present, '@');
+            if (strrchr($address, '@') === strrchr($former, '@') && isset($now[$moved])) {
+                $renamed[$address] ??= $moved;
+            }
+        }
+        return $renamed;
     }
 
     private static function fold(string $address): string
@@ -263,18 +303,16 @@ final class MailClusterProfile
             $stored[self::fold($identity['email'])] ??= $identity;
         }
 
-        // After a rename, the main identity keeps its signature and gets the new address.
-        $former = array_key_first($before);
-        $present = array_key_first($now);
-        if ($former !== null && $present !== null && $former !== $present && isset($stored[$former])) {
-            if (isset($stored[$present])) {
-                $row->set_default($stored[$present]['identity_id']);
-                $row->update_identity($stored[$present]['identity_id'], ['standard' => 1]);
-            } else {
+        // After a rename, an identity keeps its signature and gets the new address.
+        foreach (array_intersect_key(self::renamed($before, $now), $stored) as $former => $present) {
+            if (!isset($stored[$present])) {
                 $row->update_identity($stored[$former]['identity_id'], ['email' => $present]);
                 $stored[$present] = $stored[$former];
                 $before[$present] = $before[$former];
                 unset($stored[$former], $before[$former]);
+            } elseif ($present === array_key_first($now)) {
+                $row->set_default($stored[$present]['identity_id']);
+                $row->update_identity($stored[$present]['identity_id'], ['standard' => 1]);
             }
         }
 
@@ -308,7 +346,9 @@ final class MailClusterLogin
 
     /** The node's description of the user who logs in with this request. */
     private ?array $user = null;
-    private bool $isNew = false;
+
+    /** The name that the user's row had before this login, or null if the row is new. */
+    private ?string $formerName = null;
     private bool $showsForm = false;
     private bool $needsConsole = false;
 
@@ -335,7 +375,7 @@ final class MailClusterLogin
             $this->leaving = $this->credentials();
             return $request;
         }
-        if ($rcmail->user->ID && !$this->isSessionValid()) {
+        if ($rcmail->user->ID && (self::isOpenedByAnother() || !$this->isSessionValid())) {
             $rcmail->kill_session();
         }
 
@@ -382,7 +422,7 @@ final class MailClusterLogin
         }
 
         (new MailClusterRows())->setOwner((int) rcmail::get_instance()->user->ID, $this->user);
-        MailClusterProfile::apply($this->user, $this->isNew);
+        MailClusterProfile::apply($this->user, $this->formerName);
         if (!isset($this->user['password'])) {
             return $target;
         }
@@ -436,6 +476,13 @@ final class MailClusterLogin
             rcmail::get_instance()->plugins->add_content(html::p(['id' => 'console-login'], $link), 'loginfooter');
         }
         return $page;
+    }
+
+    /** The console names its user's account. The browser may still have the session of somebody else. */
+    private static function isOpenedByAnother(): bool
+    {
+        $account = $_SESSION['mailcluster_session']['account'] ?? null;
+        return $account !== null && isset($_GET['_console']) && explode('-', $account)[0] !== $_GET['_console'];
     }
 
     private static function redirect(string $url): void
@@ -527,8 +574,8 @@ final class MailClusterLogin
         }
 
         // Without the node's answer, nobody can tell whether the name has changed hands.
-        $hasOwner = (new MailClusterRows())->hasOwner(self::rowName($login['user']), $host);
-        return $hasOwner ? ['abort' => true, 'error' => rcmail::ERROR_STORAGE] + $login : $login;
+        $needsNode = (new MailClusterRows())->needsNode(self::rowName($login['user']), $host);
+        return $needsNode ? ['abort' => true, 'error' => rcmail::ERROR_STORAGE] + $login : $login;
     }
 
     private function claimRow(array $login, string $host): array
@@ -540,7 +587,7 @@ final class MailClusterLogin
             $periods[$index]['address'] = self::rowName($period['address']);
             $periods[$index]['from'] = $this->adoptsAll ? null : $period['from'];
         }
-        $this->isNew = !(new MailClusterRows())->claim($this->user, self::rowName($name), $host, $periods);
+        $this->formerName = (new MailClusterRows())->claim($this->user, self::rowName($name), $host, $periods);
 
         // Roundcube would otherwise find the row of somebody who has this address as an identity.
         $config = rcube::get_instance()->config;

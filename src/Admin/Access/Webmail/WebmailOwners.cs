@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using MailCluster.Actors.Storage;
+using MailCluster.Shared.Text;
 using MailCluster.Storage.Stores.Access;
 
 namespace MailCluster.Admin.Access.Webmail;
@@ -35,10 +36,16 @@ internal sealed class WebmailOwners(WebmailStore store)
 
         var added = owner.Added?.ToUnixTimeSeconds();
         List<AddressPeriod> periods = [new(user.Address, added, null)];
-        foreach (var former in await store.ListFormerAddressesAsync(user.Id, cancel))
+        foreach (var former in await ListFormerAddressesAsync(user, cancel))
         {
+            if (former.Until < owner.Added)
+            {
+                break;
+            }
+
+            // Somebody else may have had the new address in the second of the rename.
             var renamed = former.Until.ToUnixTimeSeconds();
-            periods[^1] = periods[^1] with { From = renamed };
+            periods[^1] = periods[^1] with { From = renamed + 1 };
             periods.Add(new(former.Address, added, renamed));
         }
 
@@ -64,6 +71,26 @@ internal sealed class WebmailOwners(WebmailStore store)
 
         var kept = await store.ListKeptAsync(known, cancel);
         return [.. known.Except(kept).Select(owner => IdsOf(owner, history))];
+    }
+
+    /// <summary>Merges the renames of the user and those of the user's domain, newest first.</summary>
+    private async Task<List<FormerAddress>> ListFormerAddressesAsync(AccountRecord user, CancellationToken cancel)
+    {
+        List<FormerAddress> all = [.. await store.ListFormerAddressesAsync(user.Id, cancel)];
+        var domain = user.DomainName;
+        foreach (var name in await store.ListFormerNamesAsync(user.Domain, user.Tenant, cancel))
+        {
+            var later = all.TakeWhile(former => former.Until > name.Ended).Count();
+            var address = later == 0 ? user.Address : all[later - 1].Address;
+            if (AddressName.TryParse(address, out var parts) && parts.Domain == DomainName.Fold(domain))
+            {
+                all.Insert(later, new($"{parts.LocalPart}@{name.Name}", name.Ended));
+            }
+
+            domain = name.Name;
+        }
+
+        return all;
     }
 
     private static WebmailIds IdsOf(WebmailOwner owner, string? history)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Shared;
+using MailCluster.Storage.Stores.Accounts.References;
 
 namespace MailCluster.Storage.Stores.Access;
 
@@ -24,9 +25,18 @@ internal sealed class WebmailStore(ISqlEngine engine)
         WHERE login = $1 AND webmail_ticket = $2 AND webmail_ticket_expires > $3
         """;
 
+    /// <summary>
+    /// Webmail keeps times in seconds. If a predecessor may have left in the second in which the user was added, that
+    /// second does not count as the user's.
+    /// </summary>
     private const string FindOwner = """
         SELECT coalesce(a.permanent_id, a.id), coalesce(t.permanent_id, t.id),
-            CASE WHEN a.restored_from IS NULL THEN a.added_at END
+            CASE WHEN a.restored_from IS NOT NULL THEN NULL
+                WHEN EXISTS (
+                    SELECT 1 FROM audit WHERE at BETWEEN a.added_at - 1000 AND a.added_at
+                    AND action IN ('user.remove', 'user.erase', 'user.rename', 'domain.remove', 'domain.rename'))
+                THEN a.added_at + 1000
+                ELSE a.added_at END
         FROM account a JOIN tenant t ON t.id = a.tenant WHERE a.id = $1
         """;
 
@@ -94,6 +104,11 @@ internal sealed class WebmailStore(ISqlEngine engine)
             + "ORDER BY id DESC LIMIT $2",
             static row => new FormerAddress(row.Text(0), row.Time(1)), user.Value, (long)RenamesMax),
         cancel);
+
+    /// <summary>Returns the names that the domain has had in its tenant, newest first.</summary>
+    public ValueTask<ImmutableArray<NamePeriod>> ListFormerNamesAsync(
+        DomainId domain, TenantId tenant, CancellationToken cancel) =>
+        engine.ReadAsync(session => FormerNames.ListAsync(session, domain, tenant), cancel);
 
     /// <summary>Returns those of the owners who exist or can be restored, under either of their ids.</summary>
     public async Task<WebmailOwner[]> ListKeptAsync(WebmailOwner[] owners, CancellationToken cancel)

@@ -33,6 +33,12 @@ internal sealed partial class WebmailClient(WebmailSite site, CookieContainer? c
     {
         using ConsoleClient console = new(site.ConsoleUrl);
         await console.LogInAsync(user);
+        return await OpenAsync(site, console);
+    }
+
+    /// <summary>Opens webmail in the browser that is logged in to the console.</summary>
+    public static async Task<WebmailClient> OpenAsync(WebmailSite site, ConsoleClient console)
+    {
         WebmailClient client = new(site, console.Cookies);
         await client.SendAsync(new($"{site.ConsoleUrl}/webmail"), null);
         Assert.True(client.IsInInbox, client.Page);

@@ -1,3 +1,4 @@
+using System.Net;
 using MailCluster.Integration.WebConsole;
 using Xunit;
 
@@ -73,6 +74,86 @@ public sealed class WebmailDataTests(WebmailFormSite site) : IClassFixture<Webma
 
         Assert.False(await KnowsContactAsync(tenant.User));
         Assert.True(await KnowsContactAsync($"renamed@{tenant.Domain}"));
+        Assert.Equal($"renamed@{tenant.Domain}||", IdentitiesOf($"renamed@{tenant.Domain}"));
+    }
+
+    [Fact]
+    public async Task A_successor_who_is_added_in_the_second_of_the_leavers_last_login_starts_empty()
+    {
+        ConsoleTenant tenant = await site.Console.AddTenantAsync();
+        await AddContactAsync(tenant.User);
+        MakeOld(tenant);
+        site.Node.Admin("user", "remove", tenant.User, "--yes");
+        AddUser(tenant.User);
+
+        string removed = $"(SELECT at FROM audit WHERE action = 'user.remove' AND target = '{tenant.User}')";
+        site.Console.Sql($"UPDATE account SET added_at = {removed} WHERE {IsUserOf(tenant)}");
+        string second = site.Console.Sql($"SELECT datetime({removed} / 1000, 'unixepoch')");
+        site.Sql($"UPDATE users SET last_login = '{second}' WHERE user_id = {RowOf(tenant.User)}");
+
+        Assert.False(await KnowsContactAsync(tenant.User));
+    }
+
+    [Fact]
+    public async Task A_row_from_an_earlier_version_follows_the_rename_of_its_domain()
+    {
+        ConsoleTenant tenant = await site.Console.AddTenantAsync();
+        await AddContactAsync(tenant.User);
+        MakeOld(tenant);
+
+        site.Node.Admin("domain", "rename", tenant.Domain, $"new-{tenant.Domain}");
+
+        Assert.True(await KnowsContactAsync($"alice@new-{tenant.Domain}"));
+    }
+
+    [Fact]
+    public async Task The_signature_of_an_alias_follows_the_rename_of_its_domain()
+    {
+        ConsoleTenant tenant = await site.Console.AddTenantAsync();
+        string renamed = $"new-{tenant.Domain}";
+        site.Node.Admin("alias", "add", $"sales@{tenant.Domain}", tenant.User);
+        await AddContactAsync(tenant.User);
+        site.Sql($"UPDATE identities SET signature = 'Sales' WHERE email = 'sales@{tenant.Domain}'");
+
+        site.Node.Admin("domain", "rename", tenant.Domain, renamed);
+
+        Assert.True(await KnowsContactAsync($"alice@{renamed}"));
+        Assert.Contains($"sales@{renamed}||Sales", IdentitiesOf($"alice@{renamed}"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("read,send", "info")]
+    [InlineData("read", "alice")]
+    public async Task The_login_to_a_shared_mailbox_has_an_identity_that_may_send(string rights, string sender)
+    {
+        ConsoleTenant tenant = await site.Console.AddTenantAsync();
+        string info = $"info@{tenant.Domain}";
+        site.Node.Admin("shared-mailbox", "add", info);
+        site.Node.Admin("shared-mailbox", "add-member", info, tenant.User, "--rights", rights);
+
+        using WebmailClient client = await WebmailClient.ByFormAsync(site, $"{info}*{tenant.User}");
+
+        Assert.True(client.IsInInbox, client.Page);
+        Assert.Equal($"{sender}@{tenant.Domain}||", IdentitiesOf($"{info}*{tenant.User}"));
+    }
+
+    [Fact]
+    public async Task The_console_opens_the_inbox_of_its_own_user_in_a_browser_that_another_user_has_left_open()
+    {
+        ConsoleTenant tenant = await site.Console.AddTenantAsync();
+        await AddContactAsync(tenant.User);
+        using ConsoleClient console = new(site.ConsoleUrl);
+        await console.LogInAsync(tenant.User);
+        using WebmailClient first = await WebmailClient.OpenAsync(site, console);
+        foreach (Cookie cookie in console.Cookies.GetAllCookies())
+        {
+            cookie.Expired = !cookie.Name.StartsWith("roundcube", StringComparison.Ordinal);
+        }
+
+        await console.LogInAsync(tenant.Colleague);
+        using WebmailClient second = await WebmailClient.OpenAsync(site, console);
+
+        Assert.False(await second.KnowsAsync(Contact));
     }
 
     [Fact]
@@ -135,11 +216,18 @@ public sealed class WebmailDataTests(WebmailFormSite site) : IClassFixture<Webma
         Assert.Equal($"{tenant.Colleague}\n{foreign}", site.Sql(owners));
     }
 
-    [Fact]
-    public async Task Without_the_nodes_answer_a_row_that_has_an_owner_stays_closed_and_other_logins_work()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Without_the_nodes_answer_a_row_stays_closed_and_other_logins_work(bool isFromEarlierVersion)
     {
         ConsoleTenant tenant = await site.Console.AddTenantAsync();
         await AddContactAsync(tenant.User);
+        if (isFromEarlierVersion)
+        {
+            await AddContactAsync((await site.Console.AddTenantAsync()).User);
+            MakeOld(tenant);
+        }
 
         await WithVariableAsync($"WEB_URL={site.Console.Url}/missing", async () =>
         {

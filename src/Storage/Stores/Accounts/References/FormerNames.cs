@@ -20,7 +20,13 @@ internal static class FormerNames
         session.ListAsync(
             "SELECT d.id, f.name, f.since, f.ended FROM domain d CROSS JOIN former_name f WHERE d.tenant = $1 "
             + "AND f.domain = d.id AND f.owner = $1 ORDER BY f.ended DESC",
-            static row => new NamePeriod(new(row.Number(0)), row.Text(1), row.Time(2), row.Time(3)), tenant.Value);
+            ReadPeriod, tenant.Value);
+
+    /// <summary>Lists the names of one domain, newest first.</summary>
+    public static ValueTask<ImmutableArray<NamePeriod>> ListAsync(
+        ISqlSession session, DomainId domain, TenantId tenant) => session.ListAsync(
+        "SELECT domain, name, since, ended FROM former_name WHERE domain = $1 AND owner = $2 ORDER BY ended DESC",
+        ReadPeriod, domain.Value, tenant.Value);
 
     /// <summary>Ends the period of the domain's old name, and starts that of its new one.</summary>
     public static async ValueTask AddAsync(ISqlSession session, DomainRecord old, DateTimeOffset now)
@@ -36,6 +42,8 @@ internal static class FormerNames
             id, PerDomainMax).ConfigureAwait(false);
         _ = await session.RunAsync("UPDATE domain SET owned_since = $2 WHERE id = $1", id, time).ConfigureAwait(false);
     }
+
+    private static NamePeriod ReadPeriod(ISqlRow row) => new(new(row.Number(0)), row.Text(1), row.Time(2), row.Time(3));
 
     private static ValueTask FindAsync(AddressScan scan, ReferenceReport report)
     {
