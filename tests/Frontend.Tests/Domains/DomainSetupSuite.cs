@@ -224,7 +224,7 @@ public abstract class DomainSetupSuite(LifecycleNode node)
         node.Dns.SetLifetime(domain, 0);
     }
 
-    private protected async Task<SetupView> CheckAsync(string domain) =>
+    private protected async Task<DomainSetupView> CheckAsync(string domain) =>
         (await node.Service<SetupOperations>().CheckAsync(Caller.Host, domain, null, Cancelled)).Value!;
 
     private async Task AssertStepAsync(string domain, string step)

@@ -28,8 +28,8 @@ internal static class SetupCommands
             }
 
             var query = new UrlQuery(path).Add("tenant", arguments.GetValue(tenant));
-            var view = await client.PostAsync(query.ToString(), SetupJson.Default.SetupView, cancel);
-            json.PrintOr(arguments, view, SetupJson.Default.SetupView, () => terminal.Table(
+            var view = await client.PostAsync(query.ToString(), SetupJson.Default.DomainSetupView, cancel);
+            json.PrintOr(arguments, view, SetupJson.Default.DomainSetupView, () => terminal.Table(
                 ["Step", "State"], [.. view.Steps.Select(static step => new[] { step.Name, step.State })],
                 "The setup has no steps."));
         });

@@ -10,7 +10,7 @@ internal sealed record SetupStepView(
     [property: Description(SetupSteps.Forms)] string Name,
     [property: Description(StepState.Forms)] string State);
 
-internal sealed record SetupView(
+internal sealed record DomainSetupView(
     string Domain,
     string Tenant,
     [property: Description("The step that comes next, or \"finished\"")] string Step,
@@ -46,7 +46,7 @@ internal sealed record StuckDomainView(
 internal sealed record OldMailRequest([property: Description(StepState.Forms)] string State);
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-[JsonSerializable(typeof(SetupView))]
+[JsonSerializable(typeof(DomainSetupView))]
 [JsonSerializable(typeof(OldMailRequest))]
 [JsonSerializable(typeof(Page<StuckDomainView>))]
 internal sealed partial class SetupJson : JsonSerializerContext;

@@ -19,7 +19,7 @@ internal sealed class SetupOperations(
 
     /// <summary>Includes the DNS check, and so creates and activates DKIM keys as that does.</summary>
     /// <param name="tenant">The host must name it if several tenants claim the domain.</param>
-    public async Task<Outcome<SetupView>> CheckAsync(
+    public async Task<Outcome<DomainSetupView>> CheckAsync(
         Caller caller, string name, string? tenant, CancellationToken cancel)
     {
         if (caller.Require(Permission.ReadTenant) is { } denied)
@@ -38,7 +38,7 @@ internal sealed class SetupOperations(
             return claim.Refusal.Kind == RefusalKind.NotFound ? Refusal.NotFound("domain", name) : claim.Refusal;
         }
 
-        return new SetupView(claim.Value.Name, claim.Value.Tenant, SetupSteps.Proof, SetupSteps.OfPendingDomain)
+        return new DomainSetupView(claim.Value.Name, claim.Value.Tenant, SetupSteps.Proof, SetupSteps.OfPendingDomain)
         {
             Pending = claim.Value,
             MailHosts = hosts.Names,
@@ -66,7 +66,7 @@ internal sealed class SetupOperations(
             return null;
         });
 
-    private async Task<Outcome<SetupView>> CheckActiveAsync(
+    private async Task<Outcome<DomainSetupView>> CheckActiveAsync(
         Caller caller, DomainRecord domain, CancellationToken cancel)
     {
         var found = await CheckRecordsAsync(caller, domain, cancel);
@@ -80,7 +80,7 @@ internal sealed class SetupOperations(
             .Select(static record => (record.Purpose, Enum.Parse<RecordState>(record.State, ignoreCase: true)));
         var isSendingPublished = found.Count == 0 ? null : SetupSteps.IsSendingPublished(required);
         var setup = await progress.SaveAsync(stored, isSendingPublished, cancel);
-        return new SetupView(setup.Name, setup.TenantName, SetupSteps.NextOf(setup), SetupSteps.Of(setup))
+        return new DomainSetupView(setup.Name, setup.TenantName, SetupSteps.NextOf(setup), SetupSteps.Of(setup))
         {
             Users = setup.Users,
             Messages = setup.Messages,
