@@ -55,16 +55,53 @@ public sealed class LocalMailTests(SqliteFeedbackNode node)
     }
 
     [Fact]
-    public void An_address_that_mixes_scripts_is_refused_by_itself()
+    public void A_domain_has_A_labels_only_beside_an_ASCII_local_part()
     {
-        var envelope = new LocalEnvelope("ann@a.test", ["иван@bücher.test", "jörg@xn--bcher-kva.test", "x@i❤.test"]);
+        var envelope = new LocalEnvelope("ann@a.test", ["jörg@xn--bcher-kva.test", "x@i❤.test"]);
         using var message = new MimeKit.MimeMessage();
 
         var request = envelope.RequestFor(message);
 
         Assert.Equal(["jörg@bücher.test", "x@xn--i-7iq.test"], request.Recipients!.Select(one => one.Address));
-        Assert.StartsWith("553 5.1.3 ", envelope.RefusalOf("иван@bücher.test"), StringComparison.Ordinal);
-        Assert.Null(envelope.RefusalOf("jörg@xn--bcher-kva.test"));
+    }
+
+    [Theory]
+    [InlineData("ann", "иванjörg", "utf-8")]
+    [InlineData("ann", "jo\u0308rg", "iso-8859-1")]
+    [InlineData("ann", "x❤", "utf-8")]
+    [InlineData("иванjörg", "bob", "iso-8859-1")]
+    public async Task An_address_that_mixes_scripts_or_is_not_normalized_is_sent(string from, string to, string charset)
+    {
+        const string Body = "Grüße\r\n.\r\n..two dots\r\n";
+        var domain = await node.AddTenantAsync();
+        await node.OkAsync($"alias add *@{domain} bob@{domain}");
+        var text = Encoding.GetEncoding(charset).GetBytes(
+            $"Subject: Grüße\r\nBcc: hidden@{domain}\r\nContent-Type: text/plain; charset={charset}\r\n"
+            + $"Content-Transfer-Encoding: 8bit\r\n\r\n{Body}");
+
+        var isEmpty = await SendAsync(domain, $"{from}@{domain}", [$"{to}@{domain}"], text);
+
+        Assert.True(isEmpty);
+        await Until.TrueAsync(async () => await node.ReadAsync($"bob@{domain}", "INBOX") is not []);
+        var message = Assert.Single(await node.ReadAsync($"bob@{domain}", "INBOX"));
+        Assert.Equal("Grüße", message.Subject);
+        Assert.Equal(Body, message.TextBody!.ReplaceLineEndings("\r\n"));
+        Assert.Empty(message.Bcc);
+    }
+
+    [Fact]
+    public async Task An_unknown_recipient_that_mixes_scripts_gets_the_nodes_refusal_and_stops_no_other()
+    {
+        var domain = await node.AddTenantAsync();
+        await node.OkAsync($"alias add jörg@{domain} bob@{domain}");
+        var text = "Subject: Order\r\n\r\nText\r\n"u8.ToArray();
+
+        await SendAsync(domain, $"ann@{domain}", [$"иванjörg@{domain}", $"jörg@{domain}"], text);
+
+        await Until.TrueAsync(async () => await node.ReadAsync($"ann@{domain}", "INBOX") is not []
+            && await node.ReadAsync($"bob@{domain}", "INBOX") is not []);
+        var bounce = Assert.Single(await node.ReadAsync($"ann@{domain}", "INBOX"));
+        Assert.Contains("Status: 5.1.1", bounce.ToString(), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -98,5 +135,21 @@ public sealed class LocalMailTests(SqliteFeedbackNode node)
         var bounce = Assert.Single(await node.ReadAsync($"{reader}@{domain}", "INBOX"));
         Assert.Contains($"rfc822;{bad}", bounce.ToString(), StringComparison.Ordinal);
         Assert.Single(await node.ReadAsync($"bob@{domain}", "INBOX"));
+    }
+
+    /// <summary>Queues the message and delivers the queue. Returns whether that has emptied it.</summary>
+    private Task<bool> SendAsync(string domain, string sender, string[] recipients, byte[] text)
+    {
+        var now = TimeProvider.System.GetUtcNow();
+        var settings = new SendmailSettings
+        {
+            Server = node.Running.Node.Listeners.First(one => one.Binding == "local").Endpoint.ToString(),
+            Domain = domain,
+        };
+        var queue = new LocalQueue(node.NewPath());
+        queue.Create();
+        queue.Add(LocalMessage.Of(sender, recipients, text, SendmailArguments.Parse(["-i"]), settings, now), now);
+        var runner = new QueueRunner(queue, settings, TextWriter.Null, TimeProvider.System);
+        return runner.RunAsync(null, TestContext.Current.CancellationToken);
     }
 }

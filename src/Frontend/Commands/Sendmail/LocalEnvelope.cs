@@ -1,7 +1,6 @@
 using System.Text;
 using MailKit.Net.Smtp;
 using MimeKit;
-using MimeKit.Utils;
 
 namespace MailCluster.Frontend.Commands.Sendmail;
 
@@ -14,25 +13,8 @@ internal sealed class LocalEnvelope(string sender, string[] recipients)
     public static string TextOf(SmtpStatusCode code, string text) =>
         $"{((int)code >= 400 ? (int)code : 451)} {text.ReplaceLineEndings(" ")}";
 
-    /// <exception cref="SmtpCommandException">No recipient can be sent.</exception>
-    public SmtpSendRequest RequestFor(MimeMessage message)
-    {
-        List<MailboxAddress> valid = [];
-        foreach (var recipient in recipients.Select(MailboxOf))
-        {
-            // MailKit would refuse the whole message for one such address.
-            if (recipient.IsInternational && !SmtpUtf8AddressValidator.TryValidate(recipient, out var error))
-            {
-                _refusals[recipient.Address] = $"553 5.1.3 The address cannot be sent with SMTPUTF8 ({error})";
-            }
-            else
-            {
-                valid.Add(recipient);
-            }
-        }
-
-        return valid.Count > 0 ? new Request(message, MailboxOf(sender), valid, _refusals) : throw NoRecipient();
-    }
+    public SmtpSendRequest RequestFor(MimeMessage message) =>
+        new Request(message, MailboxOf(sender), [.. recipients.Select(MailboxOf)], _refusals);
 
     /// <summary>Returns null if the recipient was not refused by itself.</summary>
     public string? RefusalOf(string recipient) => _refusals.GetValueOrDefault(
@@ -44,9 +26,6 @@ internal sealed class LocalEnvelope(string sender, string[] recipients)
     private static string EnvelopeFormOf(MailboxAddress mailbox) =>
         mailbox.GetAddress(idnEncode: Ascii.IsValid(mailbox.LocalPart));
 
-    private static SmtpCommandException NoRecipient() =>
-        new(SmtpErrorCode.MessageNotAccepted, SmtpStatusCode.ErrorInProcessing, "No recipient was accepted.");
-
     private sealed class Request(
         MimeMessage message, MailboxAddress sender, List<MailboxAddress> recipients,
         Dictionary<string, string> refusals) : SmtpSendRequest(message, sender, recipients)
@@ -54,6 +33,7 @@ internal sealed class LocalEnvelope(string sender, string[] recipients)
         public override void OnRecipientNotAccepted(MailboxAddress recipient, SmtpResponse response) =>
             refusals[recipient.Address] = TextOf(response.StatusCode, response.ResponseText);
 
-        public override void OnNoRecipientsAccepted() => throw NoRecipient();
+        public override void OnNoRecipientsAccepted() => throw new SmtpCommandException(
+            SmtpErrorCode.MessageNotAccepted, SmtpStatusCode.ErrorInProcessing, "No recipient was accepted.");
     }
 }

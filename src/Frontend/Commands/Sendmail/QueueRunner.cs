@@ -58,7 +58,7 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
             return false;
         }
 
-        using var client = new SmtpClient { CheckCertificateRevocation = false };
+        using var client = new LocalClient { CheckCertificateRevocation = false };
         var (now, isEmpty) = (time.GetUtcNow().UtcDateTime, true);
         try
         {
@@ -83,7 +83,7 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
 
     /// <summary>Returns false if the file was tried and is still queued.</summary>
     private async Task<bool> VisitAsync(
-        SmtpClient client, string path, DateTime now, TimeSpan? interval, CancellationToken cancellationToken)
+        LocalClient client, string path, DateTime now, TimeSpan? interval, CancellationToken cancellationToken)
     {
         try
         {
@@ -110,7 +110,7 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
         }
     }
 
-    private async Task<bool> DeliverAsync(SmtpClient client, string path, CancellationToken cancellationToken)
+    private async Task<bool> DeliverAsync(LocalClient client, string path, CancellationToken cancellationToken)
     {
         if (TryRead(path) is not var (message, user))
         {
@@ -176,7 +176,7 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
 
     /// <summary>Returns the reply to the accepted bounce, or else a deferral if there was one.</summary>
     private async Task<string> BounceAsync(
-        SmtpClient client, string path, IEnumerable<LocalMessage> candidates, uint user, CancellationToken stop)
+        LocalClient client, string path, IEnumerable<LocalMessage> candidates, uint user, CancellationToken stop)
     {
         var result = "";
         foreach (var bounce in candidates)
@@ -218,7 +218,7 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
         }
     }
 
-    private async Task ConnectAsync(SmtpClient client, CancellationToken cancellationToken)
+    private async Task ConnectAsync(LocalClient client, CancellationToken cancellationToken)
     {
         if (!client.IsConnected && HostAndPort.TryParse(settings.Server, out var host, out var port))
         {
@@ -234,7 +234,7 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
 
     /// <summary>Returns the reply for each recipient.</summary>
     private async Task<Dictionary<string, string>> SendAsync(
-        SmtpClient client, LocalMessage message, uint user, string[] recipients, CancellationToken cancellationToken)
+        LocalClient client, LocalMessage message, uint user, string[] recipients, CancellationToken cancellationToken)
     {
         var reply = Accepted;
         var envelope = new LocalEnvelope(message.Sender, recipients);
@@ -246,7 +246,7 @@ internal sealed class QueueRunner(LocalQueue queue, SendmailSettings settings, T
             using var mime = await MimeMessage.LoadAsync(content, cancellationToken);
             var format = FormatOptions.Default.Clone();
             format.International = !Ascii.IsValid(message.Sender + string.Concat(recipients));
-            _ = await client.SendAsync(format, envelope.RequestFor(mime), cancellationToken);
+            await client.TransferAsync(format, envelope.RequestFor(mime), cancellationToken);
         }
         catch (SmtpCommandException refusal)
         {
