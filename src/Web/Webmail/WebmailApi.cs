@@ -27,9 +27,6 @@ internal sealed class WebmailApi(
 
     private static readonly IResult Refused = Results.StatusCode(StatusCodes.Status401Unauthorized);
 
-    private static readonly Refusal BadForm = Refusal.Invalid(
-        "The request", "Send a URL-encoded form by POST, with the fields that the manual names for this route.");
-
     public async Task InvokeAsync(Visit visit)
     {
         IResult result;
@@ -71,7 +68,8 @@ internal sealed class WebmailApi(
     {
         if (!await ApiForm.TryReadAsync(visit, fields))
         {
-            return BadForm.ToProblem();
+            var detail = $"Send a URL-encoded form by POST, with these fields: {string.Join(", ", fields)}.";
+            return Refusal.Invalid("The request", detail).ToProblem();
         }
 
         return await answer(visit);

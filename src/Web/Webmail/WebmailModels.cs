@@ -4,7 +4,7 @@ using MailCluster.Admin.Access.Webmail;
 
 namespace MailCluster.Web.Webmail;
 
-/// <summary>What webmail needs to know before a login.</summary>
+/// <summary>The settings that webmail reads before a login.</summary>
 /// <param name="Console">The public address of the console.</param>
 /// <param name="TakesTickets">The console knows the address of webmail.</param>
 /// <param name="IsLogin">Webmail sends a browser without a session to the console.</param>

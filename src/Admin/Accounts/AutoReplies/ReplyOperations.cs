@@ -137,7 +137,9 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
             return new("");
         }
 
-        return new(reply.IsOff ? "" : reply.Text, reply.Subject is "" ? null : reply.Subject, reply.From, reply.Until)
+        var text = reply.IsOff ? "" : reply.Text;
+        var subject = reply.Subject is "" ? null : reply.Subject;
+        return new(text, subject, reply.From, reply.Until)
         {
             TimeZone = reply.TimeZone,
             SavedText = reply.IsOff ? reply.Text : null,

@@ -40,14 +40,8 @@ internal sealed class MxMonitor(
         IReadOnlyList<MxState> domains, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var now = time.GetUtcNow();
-        var states = await Task.WhenAll(domains.Select(async domain =>
-            now - domain.Checked < (IsAsWanted(domain.State) ? RightLifetime : OtherLifetime) ? domain
-            : domain with
-            {
-                State = await LookUpAsync(domain.Name, timeout)
-                    ?? (domain.State is null || IsAsWanted(domain.State) ? Unknown : domain.State),
-                Checked = now,
-            })).WaitAsync(cancellationToken);
+        var lookups = domains.Select(domain => RefreshAsync(domain, now, timeout));
+        var states = await Task.WhenAll(lookups).WaitAsync(cancellationToken);
         if (states.Except(domains).ToArray() is [_, ..] changed)
         {
             try
@@ -64,6 +58,19 @@ internal sealed class MxMonitor(
     }
 
     private static bool IsAsWanted(string? state) => state is Right or RoutingRequest.Gateway or RoutingRequest.Remote;
+
+    private async Task<MxState> RefreshAsync(MxState domain, DateTimeOffset now, TimeSpan timeout)
+    {
+        var lifetime = IsAsWanted(domain.State) ? RightLifetime : OtherLifetime;
+        if (now - domain.Checked < lifetime)
+        {
+            return domain;
+        }
+
+        var hasWarning = domain.State is not null && !IsAsWanted(domain.State);
+        var withoutAnswer = hasWarning ? domain.State : Unknown;
+        return domain with { State = await LookUpAsync(domain.Name, timeout) ?? withoutAnswer, Checked = now };
+    }
 
     /// <summary>Returns null if DNS fails, so that an earlier warning stays.</summary>
     private async Task<string?> LookUpAsync(string domain, TimeSpan timeout)

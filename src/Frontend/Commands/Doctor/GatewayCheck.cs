@@ -38,7 +38,7 @@ internal sealed class GatewayCheck(DoctorContext context, MxLocator locator)
 
         return Finding.Warning(
             domain.Name,
-            "The MX is elsewhere. If it is a gateway that RelayFrom lists, a stranger's mail counts as the host's own, "
+            "The MX is elsewhere. If it is a gateway that RelayFrom lists, mail from outside counts as the host's own, "
             + "and a forged From can get a DKIM signature.",
             $"Declare the gateway: {declare}\n"
             + $"Then: {context.Hints.Command($"domain routing {domain.Name} gateway")}\n"
