@@ -187,13 +187,14 @@ check_node() {
 }
 
 install_from_npm() {
-  [[ " $* " != *" console "* ]] || install_axe
+  [[ ! " $* " =~ \ (browsers|console|sieve)\  ]] || install_axe
   [[ " $* " != *" sso "* ]] || install_module oidc-provider 9.17.0
   [[ " $* " != *" cluster "* ]] || install_module jmap-jam 0.13.1
   [[ " $* " != *" quick "* && " $* " != *" operations "* ]] || install_module nodemailer 11.4.4
 }
 
-if [[ ${MAILCLUSTER_TIER:-} != quick && " $* " =~ \ (console|sso|cluster|quick|operations)\  ]] && check_node; then
+npm_groups=' (browsers|console|sieve|sso|cluster|quick|operations) '
+if [[ ${MAILCLUSTER_TIER:-} != quick && " $* " =~ $npm_groups ]] && check_node; then
   install_from_npm "$@"
 fi
 
