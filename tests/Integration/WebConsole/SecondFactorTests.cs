@@ -69,15 +69,7 @@ public sealed class SecondFactorTests(ConsoleSite site) : IClassFixture<ConsoleS
         ConsoleBrowser window =
             await ConsoleBrowser.OpenAsync(
                 browser, site.Url.Replace("127.0.0.1", "localhost", StringComparison.Ordinal));
-        await window.Page.Client.SendAsync("WebAuthn.enable");
-        await window.Page.Client.SendAsync("WebAuthn.addVirtualAuthenticator", new
-        {
-            options = new
-            {
-                protocol = "ctap2", transport = "internal", hasResidentKey = true, hasUserVerification = true,
-                isUserVerified = true,
-            },
-        });
+        await AddAuthenticatorAsync(window);
         await window.LogInAsync(name);
         await window.GoAsync("/account/second-factor");
         await window.SubmitAsync("passkey", ("name", "<b>Laptop</b>"));
@@ -153,6 +145,20 @@ public sealed class SecondFactorTests(ConsoleSite site) : IClassFixture<ConsoleS
         Assert.Equal(200, (await owner.PostAsync(Page, "codes", tenant.Fill("current={password}"))).Status);
         await owner.PostAsync(Page, "remove", $"id=totp&current={CodeOf(secret, isNext: true)}");
         Assert.Contains("Set up an app", (await owner.GetAsync(Page)).Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>Gives the window a device that creates and signs with passkeys.</summary>
+    internal static async Task AddAuthenticatorAsync(ConsoleBrowser window)
+    {
+        await window.Page.Client.SendAsync("WebAuthn.enable");
+        await window.Page.Client.SendAsync("WebAuthn.addVirtualAuthenticator", new
+        {
+            options = new
+            {
+                protocol = "ctap2", transport = "internal", hasResidentKey = true, hasUserVerification = true,
+                isUserVerified = true,
+            },
+        });
     }
 
     private static async Task LogInAgainAsync(ConsoleBrowser window, string name)

@@ -87,7 +87,7 @@ public sealed class WebmailLoginTests(WebmailSite site) : IClassFixture<WebmailS
         await window.Page.GoToAsync($"{site.Address}?_task=addressbook");
         await window.SubmitAsync("login", ("name", ann), ("password", ConsoleTenant.Password));
         await window.SubmitAsync("change", ("password", NewPassword), ("repeated", NewPassword));
-        await WaitForTaskAsync(window, "addressbook");
+        await WebmailSite.WaitForTaskAsync(window, "addressbook");
         await window.Page.GoToAsync($"{site.Address}?_task=settings&_action=plugin.password");
         Assert.Equal($"{site.ConsoleUrl}/account/password", window.Page.Url);
         await window.GoAsync("/webmail");
@@ -98,6 +98,30 @@ public sealed class WebmailLoginTests(WebmailSite site) : IClassFixture<WebmailS
         await window.ExpectAsync("Your inbox opens after the login");
         await window.GoAsync("/user");
         Assert.StartsWith($"{site.ConsoleUrl}/login", window.Page.Url, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_visitor_of_webmail_reaches_the_inbox_with_a_passkey()
+    {
+        ConsoleTenant tenant = await site.Console.AddTenantAsync();
+        using Workplace workplace = new();
+        await using IBrowser browser = await Chromium.StartAsync(workplace);
+        ConsoleBrowser window = await ConsoleBrowser.OpenAsync(browser, site.ConsoleUrl);
+        await SecondFactorTests.AddAuthenticatorAsync(window);
+        await window.LogInAsync(tenant.User);
+        await window.GoAsync("/account/second-factor");
+        await window.SubmitAsync("passkey", ("name", "Laptop"));
+        await window.FollowAsync("I have saved them");
+        await window.GoAsync("/logout");
+        await window.SubmitAsync("logout");
+
+        await window.Page.GoToAsync(site.Address.ToString());
+        await window.SubmitAsync("login", ("name", tenant.User), ("password", ConsoleTenant.Password));
+        await window.ExpectAsync("Confirm that it is you");
+        await window.SubmitAsync("passkey");
+
+        await WaitForInboxAsync(window);
+        Assert.Equal(tenant.User, await window.TextAsync(".username"));
     }
 
     [Fact]
@@ -224,12 +248,7 @@ public sealed class WebmailLoginTests(WebmailSite site) : IClassFixture<WebmailS
     private static string PageWithChallenge =>
         $"/webmail?challenge={Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Verifier)))}";
 
-    private static Task WaitForInboxAsync(ConsoleBrowser window) => WaitForTaskAsync(window, "mail");
-
-    private static async Task WaitForTaskAsync(ConsoleBrowser window, string task) =>
-        await window.Page.WaitForFunctionAsync(
-            "task => window.rcmail?.loaded && rcmail.env.task == task && !rcmail.busy && jQuery.active == 0",
-            new WaitForFunctionOptions { PollingInterval = 50 }, task);
+    private static Task WaitForInboxAsync(ConsoleBrowser window) => WebmailSite.WaitForTaskAsync(window, "mail");
 
     private string SessionsOfRoundcube() => string.Concat(site.Sql("SELECT vars FROM session").Split('\n')
         .Select(line => Encoding.UTF8.GetString(Convert.FromBase64String(line))));

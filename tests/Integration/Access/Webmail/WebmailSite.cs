@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using MailCluster.Integration.WebConsole;
+using PuppeteerSharp;
 
 namespace MailCluster.Integration.Access.Webmail;
 
@@ -29,6 +30,8 @@ public class WebmailSite : IAsyncDisposable
         {
             settings.Root["Sieve"] = JsonNode.Parse("""{ "Bindings": [{ "Endpoint": "127.0.0.1:0" }] }""");
             settings.Root["Accounts"]!["TrustedNetworks"] = new JsonArray("127.0.0.1");
+            settings.Root["SingleSignOn"] = JsonNode.Parse(
+                """{ "AllowedNetworks": ["127.0.0.1/32"], "Timeout": "00:01:00" }""");
             settings.Root[nameof(Console)] = new JsonObject
             {
                 ["ProviderName"] = Provider,
@@ -46,6 +49,12 @@ public class WebmailSite : IAsyncDisposable
     internal Uri Address => _server.Address;
 
     internal string ConsoleUrl => $"http://localhost:{Node.Endpoint("web").Port}/console";
+
+    /// <summary>Waits until Roundcube has loaded one of its tasks.</summary>
+    internal static async Task WaitForTaskAsync(ConsoleBrowser window, string task) =>
+        await window.Page.WaitForFunctionAsync(
+            "task => window.rcmail?.loaded && rcmail.env.task == task && !rcmail.busy && jQuery.active == 0",
+            new WaitForFunctionOptions { PollingInterval = 50 }, task);
 
     /// <summary>Replaces Roundcube's settings.</summary>
     /// <param name="variables">Further variables, such as "ERASE_USERS=true".</param>

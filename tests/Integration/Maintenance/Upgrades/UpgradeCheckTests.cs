@@ -147,6 +147,24 @@ public sealed class UpgradeCheckTests : IDisposable
         Assert.False(UpgradeWitness.IsFinished(node));
     }
 
+    [Fact]
+    public async Task The_routes_for_webmail_answer_only_after_the_finish()
+    {
+        await _store.LoadAsync(StoredDataTests.UnfinishedUpgrade, "sqlite");
+        _store.Settings.Root["Web"] =
+            JsonNode.Parse("""{ "Bindings": [{ "Endpoint": "127.0.0.1:0", "Tls": "None" }] }""");
+        using Node node = Node.Start(_store.Settings);
+        using HttpClient http = new(new SocketsHttpHandler { UseProxy = false });
+        Uri route = new($"http://{node.Endpoint("web")}/console/api/webmail/host");
+
+        using HttpResponseMessage before = await http.GetAsync(route, TestContext.Current.CancellationToken);
+        node.Admin("upgrade", "finish");
+        using HttpResponseMessage after = await http.GetAsync(route, TestContext.Current.CancellationToken);
+
+        Assert.Equal(501, (int)before.StatusCode);
+        Assert.Equal(200, (int)after.StatusCode);
+    }
+
     /// <summary>The record of 0.8.0 stands in for that of the previous release, which may know all settings.</summary>
     [Fact]
     public async Task The_check_names_the_settings_that_close_the_way_back()
