@@ -55,9 +55,9 @@ public sealed class LocalMailTests(SqliteFeedbackNode node)
     }
 
     [Fact]
-    public void A_domain_has_A_labels_only_beside_an_ASCII_local_part()
+    public void A_recipient_is_sent_once_and_has_A_labels_only_beside_an_ASCII_local_part()
     {
-        var envelope = new LocalEnvelope("ann@a.test", ["jörg@xn--bcher-kva.test", "x@i❤.test"]);
+        var envelope = new LocalEnvelope("ann@a.test", ["jörg@xn--bcher-kva.test", "x@i❤.test", "JÖRG@bücher.test"]);
         using var message = new MimeKit.MimeMessage();
 
         var request = envelope.RequestFor(message);
@@ -66,17 +66,18 @@ public sealed class LocalMailTests(SqliteFeedbackNode node)
     }
 
     [Theory]
-    [InlineData("ann", "иванjörg", "utf-8")]
-    [InlineData("ann", "jo\u0308rg", "iso-8859-1")]
-    [InlineData("ann", "x❤", "utf-8")]
-    [InlineData("иванjörg", "bob", "iso-8859-1")]
-    public async Task An_address_that_mixes_scripts_or_is_not_normalized_is_sent(string from, string to, string charset)
+    [InlineData("ann", "иванjörg")]
+    [InlineData("ann", "jo\u0308rg")]
+    [InlineData("ann", "x❤")]
+    [InlineData("иванjörg", "bob")]
+    public async Task A_signed_message_with_an_address_that_mixes_scripts_is_sent_unchanged(string from, string to)
     {
+        const string Subject = " =?utf-8?Q?Gr=C3=BC=C3=9Fe?=\r\n";
         const string Body = "Grüße\r\n.\r\n..two dots\r\n";
         var domain = await node.AddTenantAsync();
         await node.OkAsync($"alias add *@{domain} bob@{domain}");
-        var text = Encoding.GetEncoding(charset).GetBytes(
-            $"Subject: Grüße\r\nBcc: hidden@{domain}\r\nContent-Type: text/plain; charset={charset}\r\n"
+        var text = Encoding.Latin1.GetBytes(
+            $"DKIM-Signature: v=1; d={domain}\r\nSubject:{Subject}Content-Type: text/plain; charset=iso-8859-1\r\n"
             + $"Content-Transfer-Encoding: 8bit\r\n\r\n{Body}");
 
         var isEmpty = await SendAsync(domain, $"{from}@{domain}", [$"{to}@{domain}"], text);
@@ -84,9 +85,11 @@ public sealed class LocalMailTests(SqliteFeedbackNode node)
         Assert.True(isEmpty);
         await Until.TrueAsync(async () => await node.ReadAsync($"bob@{domain}", "INBOX") is not []);
         var message = Assert.Single(await node.ReadAsync($"bob@{domain}", "INBOX"));
-        Assert.Equal("Grüße", message.Subject);
+        var subject = Assert.Single(message.Headers, field => field.Field == "Subject");
+        Assert.Equal(Subject, Encoding.Latin1.GetString(subject.RawValue));
         Assert.Equal(Body, message.TextBody!.ReplaceLineEndings("\r\n"));
-        Assert.Empty(message.Bcc);
+        Assert.Equal("8bit", message.Body!.Headers["Content-Transfer-Encoding"]);
+        Assert.DoesNotContain("placeholder", message.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -13,8 +13,11 @@ internal sealed class LocalEnvelope(string sender, string[] recipients)
     public static string TextOf(SmtpStatusCode code, string text) =>
         $"{((int)code >= 400 ? (int)code : 451)} {text.ReplaceLineEndings(" ")}";
 
-    public SmtpSendRequest RequestFor(MimeMessage message) =>
-        new Request(message, MailboxOf(sender), [.. recipients.Select(MailboxOf)], _refusals);
+    public SmtpSendRequest RequestFor(MimeMessage message)
+    {
+        var distinct = recipients.Select(MailboxOf).DistinctBy(static one => one.Address, _refusals.Comparer);
+        return new Request(message, MailboxOf(sender), [.. distinct], _refusals);
+    }
 
     /// <summary>Returns null if the recipient was not refused by itself.</summary>
     public string? RefusalOf(string recipient) => _refusals.GetValueOrDefault(
