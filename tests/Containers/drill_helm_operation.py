@@ -50,7 +50,7 @@ def try_bad_settings():
     sh("kubectl create secret generic wrong-key --from-literal master.key=$(openssl rand -hex 32)")
     for old, new, reason in (
         ("  Outbound:\n", "  Outbound:\n    Enabeld: true\n", "Enabeld"),
-        ("  gateway:\n", "  gateway:\n    Endpoint: 192.0.2.99:2525\n", "192.0.2.99"),
+        ("{ SenderChecks:", "{ Endpoint: '192.0.2.99:2525', SenderChecks:", "192.0.2.99"),
         ("secretName: mailcluster-master-key", "secretName: wrong-key #", "master key"),
     ):
         edit(VALUES, old, new)
