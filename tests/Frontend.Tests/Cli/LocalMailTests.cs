@@ -92,14 +92,16 @@ public sealed class LocalMailTests(SqliteFeedbackNode node)
         Assert.DoesNotContain("placeholder", message.ToString(), StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task An_unknown_recipient_that_mixes_scripts_gets_the_nodes_refusal_and_stops_no_other()
+    [Theory]
+    [InlineData("иванjörg", "")]
+    [InlineData("gone", "\u3002")]
+    public async Task An_unknown_international_recipient_is_bounced_and_stops_no_other(string user, string suffix)
     {
         var domain = await node.AddTenantAsync();
         await node.OkAsync($"alias add jörg@{domain} bob@{domain}");
         var text = "Subject: Order\r\n\r\nText\r\n"u8.ToArray();
 
-        await SendAsync(domain, $"ann@{domain}", [$"иванjörg@{domain}", $"jörg@{domain}"], text);
+        await SendAsync(domain, $"ann@{domain}", [$"{user}@{domain}{suffix}", $"jörg@{domain}"], text);
 
         await Until.TrueAsync(async () => await node.ReadAsync($"ann@{domain}", "INBOX") is not []
             && await node.ReadAsync($"bob@{domain}", "INBOX") is not []);

@@ -9,19 +9,30 @@ internal sealed class LocalEnvelope(string sender, string[] recipients)
 {
     private readonly Dictionary<string, string> _refusals = new(StringComparer.OrdinalIgnoreCase);
 
+    /// <summary>The address that RCPT has for each recipient.</summary>
+    private readonly Dictionary<string, string> _sentAs = [];
+
     /// <summary>Only a 5yz reply is permanent.</summary>
     public static string TextOf(SmtpStatusCode code, string text) =>
         $"{((int)code >= 400 ? (int)code : 451)} {text.ReplaceLineEndings(" ")}";
 
     public SmtpSendRequest RequestFor(MimeMessage message)
     {
-        var distinct = recipients.Select(MailboxOf).DistinctBy(static one => one.Address, _refusals.Comparer);
+        List<MailboxAddress> mailboxes = [];
+        foreach (var recipient in recipients)
+        {
+            var mailbox = MailboxOf(recipient);
+            _sentAs[recipient] = mailbox.Address;
+            mailboxes.Add(mailbox);
+        }
+
+        var distinct = mailboxes.DistinctBy(static one => one.Address, _refusals.Comparer);
         return new Request(message, MailboxOf(sender), [.. distinct], _refusals);
     }
 
     /// <summary>Returns null if the recipient was not refused by itself.</summary>
-    public string? RefusalOf(string recipient) => _refusals.GetValueOrDefault(
-        MailboxAddress.TryParse(recipient, out var mailbox) ? EnvelopeFormOf(mailbox) : recipient);
+    public string? RefusalOf(string recipient) =>
+        _sentAs.TryGetValue(recipient, out var address) ? _refusals.GetValueOrDefault(address) : null;
 
     private static MailboxAddress MailboxOf(string address) => new("", EnvelopeFormOf(new("", address)));
 
