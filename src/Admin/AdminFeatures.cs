@@ -56,6 +56,7 @@ using MailCluster.Admin.Maintenance.Jobs;
 using MailCluster.Admin.Maintenance.Reload;
 using MailCluster.Admin.Maintenance.Restores;
 using MailCluster.Admin.Maintenance.Upgrades;
+using MailCluster.Admin.Migration.Doors;
 using MailCluster.Admin.Migration.Exports;
 using MailCluster.Admin.Migration.ImportPasses;
 using MailCluster.Admin.Migration.Inventories;
@@ -222,6 +223,8 @@ internal static class AdminFeatures
             QuarantineCommand.AddTo),
         new([typeof(FeedbackOperations)], FeedbackEndpoints.Map, () => FeedbackJson.Default, FeedbackCommands.AddTo),
         new([typeof(RelayOperations)], RelayEndpoints.Map, () => RelayJson.Default, RelayCommand.AddTo),
+        new([typeof(DoorOperations), typeof(DoorPasswords), typeof(DoorStore), typeof(DoorLoginStore)],
+            DoorEndpoints.Map, () => DoorJson.Default, DoorCommand.AddTo),
         new([typeof(MoveOperations)], MoveEndpoints.Map, () => MoveJson.Default, MoveCommand.AddTo),
         new([typeof(MovedSettingOperations), typeof(MovedCollectionOperations),
                 typeof(MovedSettingStore)], MovedDataEndpoints.Map, () => MovedDataJson.Default,

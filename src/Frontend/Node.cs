@@ -34,6 +34,7 @@ using MailCluster.Storage.ColdMail.Caches;
 using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Access.SingleSignOn;
+using MailCluster.Storage.Stores.Migration;
 using MailCluster.Storage.Stores.Terms;
 using MailCluster.Storage.Upgrades;
 using Microsoft.AspNetCore.Hosting.Server;
@@ -171,6 +172,7 @@ internal sealed class Node(
         await app.Services.GetRequiredService<ShortestRetention>().LookAsync();
         await app.Services.GetRequiredService<UsersWithoutKeys>().LoadAsync(cancellationToken);
         await app.Services.GetRequiredService<ProviderUse>().LoadAsync(cancellationToken);
+        await app.Services.GetRequiredService<DoorUse>().LoadAsync(cancellationToken);
     }
 
     /// <summary>Runs until SIGTERM or SIGINT, and then until all sessions end or DrainTimeout expires.</summary>

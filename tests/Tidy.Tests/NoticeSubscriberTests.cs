@@ -17,7 +17,7 @@ public sealed partial class NoticeSubscriberTests
     private static readonly string[] Workers = ["JobServices", "LoginWatch", "PushSender", "StateWatches"];
 
     /// <summary>These keep one fact about the host for a greeting, which cannot wait for a read.</summary>
-    private static readonly string[] Greetings = ["ProviderUse", "ShortestRetention", "UsersWithoutKeys"];
+    private static readonly string[] Greetings = ["DoorUse", "ProviderUse", "ShortestRetention", "UsersWithoutKeys"];
 
     [Fact]
     public void Only_the_listed_files_subscribe_to_changes_of_settings()

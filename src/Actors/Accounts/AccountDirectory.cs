@@ -162,6 +162,9 @@ public sealed class AccountDirectory : IDisposable
             ? null : (await _cache.FindNameAsync(name, read, stop)).Account;
     }
 
+    internal async ValueTask<string?> QualifyAsync(string user, CancellationToken stop) =>
+        !user.Contains('@') && await _cache.FirstDomainsAsync(stop) is [var only] ? $"{user}@{only.Name}" : user;
+
     /// <summary>Caches these addresses with one round trip, before they are resolved one by one.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     internal async ValueTask PrefetchAsync(IEnumerable<string> addresses, CancellationToken cancellationToken) =>

@@ -217,7 +217,7 @@ public sealed class PasswordVerifier : IDisposable
     /// Finds the user with exactly this name or, failing that, the user that the name maps to through its realm. The
     /// password is still checked afterwards.
     /// </summary>
-    private async ValueTask<AccountRecord?> FindAsync(string user, CancellationToken cancellationToken)
+    internal async ValueTask<AccountRecord?> FindAsync(string user, CancellationToken cancellationToken)
     {
         var account = await _directory.FindLoginAsync(user, NameUse.Login, cancellationToken);
         if (account is null && _realms.AddressOf(user) is { } address)

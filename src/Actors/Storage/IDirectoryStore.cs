@@ -32,6 +32,9 @@ public sealed record DomainRecord(DomainId Id, TenantId Tenant, string Name)
     /// <summary>The networks of its <see cref="JunkControl.TrustedServers"/>, separated by spaces, or null.</summary>
     internal string? TrustedServers { get; init; }
 
+    /// <summary>The stored form of the domain's <see cref="Shared.Doors.Door"/>, or null for none.</summary>
+    internal string? Door { get; init; }
+
     /// <summary>The domain's source pools as <see cref="Profiles.SettingLines"/>, or null.</summary>
     internal string? Pools { get; init; }
 }

@@ -141,7 +141,10 @@ internal sealed record ImapBinding(
         var session = new ImapSession(
             Rules.Current(services),
             isTlsActive: connection.Tls is not null,
-            connection.BindingFor(Session.Mechanisms));
+            connection.BindingFor(Session.Mechanisms))
+        {
+            Doors = services.Doors.Use.Offer,
+        };
         return new ImapDriver(turns, session, this, services);
     }
 }
@@ -162,7 +165,10 @@ internal sealed record Pop3Binding(
         var session = new Pop3Session(
             Rules.Current(services),
             isTlsActive: connection.Tls is not null,
-            connection.BindingFor(Session.Mechanisms));
+            connection.BindingFor(Session.Mechanisms))
+        {
+            Doors = services.Doors.Use.Offer,
+        };
         return new Pop3Driver(turns, session, this, services);
     }
 }

@@ -12,6 +12,7 @@ using MailCluster.Actors.Tracing;
 using MailCluster.Cluster;
 using MailCluster.Frontend.Edge.Accept;
 using MailCluster.Frontend.Edge.Diagnosis;
+using MailCluster.Frontend.Edge.Doors;
 using MailCluster.Frontend.Edge.Sessions;
 using MailCluster.Frontend.Edge.Tls;
 using MailCluster.Frontend.Observability;
@@ -20,6 +21,7 @@ using MailCluster.Intake;
 using MailCluster.Messages;
 using MailCluster.Messages.Downgrading;
 using MailCluster.Storage.Stores.Access.SingleSignOn;
+using MailCluster.Storage.Stores.Migration;
 
 namespace MailCluster.Frontend.Edge;
 
@@ -27,7 +29,8 @@ namespace MailCluster.Frontend.Edge;
 internal sealed record EdgeServices(
     SmtpDependencies Smtp, Pop3Dependencies Pop3, ImapDependencies Imap, SieveDependencies Sieve,
     LoginDependencies Login, IMailStore Store, SourceLimits Limits, CertificateCache Certificates, EdgeMetrics Metrics,
-    MailTrace Trace, DiagnosisDependencies Diagnosis, TimeProvider Time, ILogger<EdgeServices> Log)
+    MailTrace Trace, DiagnosisDependencies Diagnosis, DoorDependencies Doors, TimeProvider Time,
+    ILogger<EdgeServices> Log)
 {
     public bool IsSingleNode => Smtp.Cluster is null;
 
@@ -58,6 +61,9 @@ internal sealed record ImapDependencies(
 }
 
 internal sealed record SieveDependencies(ISieveScripts Scripts, AccountDirectory Directory);
+
+/// <param name="Logins">It is a function, so that a host without doors creates none of it.</param>
+internal sealed record DoorDependencies(DoorUse Use, Func<DoorLogins> Logins, DoorMetrics Metrics, BusyUsers Busy);
 
 /// <param name="WithoutKeys">While any user lacks SCRAM credentials, that user's listeners do not offer SCRAM.</param>
 internal sealed record LoginDependencies(

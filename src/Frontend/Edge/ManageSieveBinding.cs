@@ -54,7 +54,10 @@ internal sealed record ManageSieveBinding(
         var connection = turns.Connection;
         var session = new ManageSieveSession(
             Rules.Current(services), isTlsActive: connection.Tls is not null, connection.BindingFor(
-                Session.Mechanisms));
+                Session.Mechanisms))
+        {
+            Doors = services.Doors.Use.Offer,
+        };
         return new ManageSieveDriver(turns, session, this, services);
     }
 }

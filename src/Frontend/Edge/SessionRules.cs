@@ -6,7 +6,8 @@ namespace MailCluster.Frontend.Edge;
 
 /// <summary>
 /// A listener's session options for each state of the host. SCRAM is left out while some of its users have no SCRAM
-/// credentials, and the token mechanisms are offered only while a login provider issues tokens for mail.
+/// credentials, or a door needs their passwords. The token mechanisms are offered only while a login provider issues
+/// tokens for mail.
 /// </summary>
 /// <param name="takesPasswords">False if a client would have no way to log in without SCRAM.</param>
 /// <param name="create">Returns the options for a list of mechanisms.</param>
@@ -21,7 +22,7 @@ internal sealed class SessionRules<TOptions>(
 
     /// <param name="users">The users allowed on the listener, or null for all.</param>
     public TOptions Current(EdgeServices services, FrozenSet<string>? users = null) => Of(
-        withScram: !takesPasswords || !services.Login.WithoutKeys.IsAnyIn(users),
+        withScram: !takesPasswords || !(services.Login.WithoutKeys.IsAnyIn(users) || services.Doors.Use.HasAny),
         services.Login.Providers.IssuesTokens);
 
     private TOptions Of(bool withScram, bool withTokens)

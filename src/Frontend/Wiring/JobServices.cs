@@ -17,6 +17,7 @@ using MailCluster.Storage.ObjectStorage;
 using MailCluster.Storage.Postgres;
 using MailCluster.Storage.Sqlite;
 using MailCluster.Storage.Stores.Access.SingleSignOn;
+using MailCluster.Storage.Stores.Migration;
 
 namespace MailCluster.Frontend.Wiring;
 
@@ -61,6 +62,7 @@ internal static class JobServices
         [
             node.GetRequiredService<AppPasswordUses>().Pending,
             node.GetRequiredService<BodyStorage>().Prefetches,
+            node.GetRequiredService<DoorUse>().Pending,
             node.GetRequiredService<FailedLogins>().Pending,
             node.GetRequiredService<LoginWatch>().Pending,
             node.GetRequiredService<ProviderUse>().Pending,

@@ -56,6 +56,7 @@ internal static class ListenerServices
             options.Tls.ExpiryWarning, provider.GetRequiredService<System.Diagnostics.Metrics.IMeterFactory>(),
             provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<ILogger<CertificateWatch>>()));
         services.AddSingleton<SaslOffer>().AddSingleton<SecurityContexts>();
+        services.AddDoors();
         services.AddSingleton<Logins>().AddSingleton<LoginWatch>().AddMessages();
         services.AddSingleton<EdgeServices>().AddSingleton<Connections>().AddSingleton<LoginDependencies>();
         services.AddSingleton<SmtpDependencies>().AddSingleton<Pop3Dependencies>().AddSingleton<ImapDependencies>();

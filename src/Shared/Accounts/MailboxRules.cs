@@ -32,6 +32,9 @@ internal enum MailboxAction
 
     /// <summary>A repaired message replaces its notice, which takes a UID without passing the queue.</summary>
     Renew,
+
+    /// <summary>The domain's door, if it has one, passes the user's logins on to the old server.</summary>
+    PassLogin,
 }
 
 /// <summary>Says what may happen to a mailbox in its state. Logins, jobs, the queue and the archive ask here.</summary>
@@ -55,7 +58,7 @@ internal static class MailboxRules
             MailboxAction.ExpireQuarantine => !isLocked,
             MailboxAction.WarnOfQuota or MailboxAction.Renew => worksHere,
             MailboxAction.Deliver => !isBeingFilled,
-            MailboxAction.Relay => move is MoveState.Moving or MoveState.Away,
+            MailboxAction.Relay or MailboxAction.PassLogin => move is MoveState.Moving or MoveState.Away,
             MailboxAction.Archive => move != MoveState.Away,
             MailboxAction.Overwrite => isBeingFilled,
             _ => throw new ArgumentOutOfRangeException(nameof(action)),

@@ -20,7 +20,8 @@ internal static class ImapCapabilities
 
         var login = (options.OffersStartTls && !session.IsTlsActive ? " STARTTLS" : "")
             + (options.AllowsPassword(session.IsTlsActive) ? "" : " LOGINDISABLED");
-        return Before + login + string.Concat(options.Mechanisms
+        var common = session.Doors?.RestrictImap(Before) ?? Before;
+        return common + login + string.Concat(options.Mechanisms
             .Where(name => options.AllowsMechanism(name, session.Channel)).Select(static name => " AUTH=" + name));
     }
 }

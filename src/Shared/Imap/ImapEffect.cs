@@ -167,7 +167,11 @@ public sealed record ArrivedMessage(
     BodyId Body, uint Octets, uint WireOctets, MessageTraits Traits, bool IsRefused = false);
 
 /// <param name="IsInUse">The user has reached the session limit.</param>
-public sealed record MailboxOpening(bool IsInUse);
+public sealed record MailboxOpening(bool IsInUse)
+{
+    /// <summary>Null unless the old server has accepted the login, and gets all further commands.</summary>
+    internal Doors.DoorResult? Passed { get; init; }
+}
 
 /// <param name="Binding">The channel binding for the -PLUS mechanisms, or null if they are not offered.</param>
 public sealed record TlsStarted(ChannelBinding? Binding);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Doors;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sasl;
 
@@ -139,6 +140,12 @@ internal sealed class ImapLogin
             }
 
             session.LoggedIn(identity);
+            if (opening.Passed is { } passed)
+            {
+                ReplyPassed(session, passed);
+                return;
+            }
+
             session.Ask(
                 new ImapEffect.ListFolders(),
                 then: folders => Complete(session, folders),
@@ -178,6 +185,16 @@ internal sealed class ImapLogin
 
     private static void ReplyLoggedIn(ImapSession session) =>
         session.OkAtOnce("Logged in", $"CAPABILITY {ImapCapabilities.Of(session)}");
+
+    private static void ReplyPassed(ImapSession session, DoorResult passed)
+    {
+        foreach (var alert in passed.Alerts)
+        {
+            session.Output.Say($"* OK [ALERT] {alert}\r\n");
+        }
+
+        session.OkAtOnce("Logged in", $"CAPABILITY {string.Join(' ', passed.Capabilities)}");
+    }
 
     private static void Refuse(ImapSession session)
     {

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using MailCluster.Shared.Doors;
 using MailCluster.Shared.Mailboxes.Folders;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sharing;
@@ -89,6 +90,9 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
 
     internal ImapSessionOptions Options => options;
 
+    /// <summary>Null unless the host passes some logins on to other servers.</summary>
+    internal DoorOffer? Doors { get; init; }
+
     /// <summary>The address that the client named with ID. The driver decides whether to believe it.</summary>
     internal System.Net.IPAddress? ForwardedAddress { get; set; }
 
@@ -140,7 +144,8 @@ public sealed class ImapSession(ImapSessionOptions options, bool isTlsActive, Ch
     public void Start(List<ImapEffect> effects)
     {
         Begin(effects);
-        Output.Say($"* OK [CAPABILITY {ImapCapabilities.Of(this)}] {options.Banner}\r\n");
+        var banner = Doors?.Sign(options.Banner) ?? options.Banner;
+        Output.Say($"* OK [CAPABILITY {ImapCapabilities.Of(this)}] {banner}\r\n");
         Flush();
     }
 

@@ -1,4 +1,5 @@
 using System.Text;
+using MailCluster.Shared.Doors;
 using MailCluster.Shared.Sieve;
 using static System.FormattableString;
 using Reply = MailCluster.Shared.ManageSieve.ManageSieveEffect.Reply;
@@ -40,19 +41,26 @@ internal static class ManageSieveReplies
 
     /// <summary>Returns the capability lines of RFC 5804 §1.7, without the final OK.</summary>
     /// <param name="owner">The logged-in user, or null.</param>
-    public static Reply Capabilities(IEnumerable<string> mechanisms, bool offersStartTls, string? owner) =>
-        Line(string.Join("\r\n", (string[])
+    /// <param name="doors">Null unless the login may still be passed on to another server.</param>
+    public static Reply Capabilities(
+        IEnumerable<string> mechanisms, bool offersStartTls, string? owner, DoorOffer? doors = null)
+    {
+        var extensions = SieveScript.Capabilities.Where(name => doors?.AllowsSieve(name) != false);
+        return Line(string.Join("\r\n", (string[])
         [
             "\"IMPLEMENTATION\" \"MailCluster\"",
             $"\"SASL\" {Quote(string.Join(' ', mechanisms))}",
-            $"\"SIEVE\" {Quote(string.Join(' ', SieveScript.Capabilities))}",
-            "\"NOTIFY\" \"mailto\"",
-            Invariant($"\"MAXREDIRECTS\" \"{SieveLimits.Redirects}\""),
+            $"\"SIEVE\" {Quote(string.Join(' ', extensions))}",
+            .. IfAllowed("NOTIFY", " \"mailto\""),
+            .. IfAllowed("MAXREDIRECTS", Invariant($" \"{SieveLimits.Redirects}\"")),
             .. offersStartTls ? ["\"STARTTLS\""] : (string[])[],
             .. owner is null ? [] : (string[])[$"\"OWNER\" {Quote(owner)}"],
-            "\"UNAUTHENTICATE\"",
-            "\"VERSION\" \"1.0\"",
+            .. IfAllowed("UNAUTHENTICATE", ""),
+            .. IfAllowed("VERSION", " \"1.0\""),
         ]));
+
+        string[] IfAllowed(string name, string value) => doors?.AllowsSieve(name) == false ? [] : [Quote(name) + value];
+    }
 
     /// <summary>Returns the last response of a session that the server ends; null if none can be sent.</summary>
     public static Reply? ForEnd(ConnectionEndReason why) => why switch

@@ -1,4 +1,5 @@
 using MailCluster.Shared.Accounts;
+using MailCluster.Shared.Doors;
 using MailCluster.Shared.Sasl;
 using MailCluster.Shared.Sieve;
 using MailCluster.Shared.Wire;
@@ -22,6 +23,7 @@ internal sealed class ManageSieveSession(ManageSieveOptions options, bool isTlsA
     private const int LiteralsMax = 4;
     private const int ErrorsInARowMax = 20;
 
+    private const string Banner = "MailCluster ManageSieve ready";
     private const string UnknownName = "unknown";
 
     private CommandReader _command = new();
@@ -48,7 +50,10 @@ internal sealed class ManageSieveSession(ManageSieveOptions options, bool isTlsA
 
     public int LogonFailures { get; private set; }
 
-    public void Start(List<ManageSieveEffect> effects) => Announce("MailCluster ManageSieve ready", effects);
+    /// <summary>Null unless the host passes some logins on to other servers.</summary>
+    public DoorOffer? Doors { get; init; }
+
+    public void Start(List<ManageSieveEffect> effects) => Announce(Doors?.Sign(Banner) ?? Banner, effects);
 
     /// <param name="line">The line without its CRLF.</param>
     public void Line(ReadOnlySpan<byte> line, List<ManageSieveEffect> effects)
@@ -228,7 +233,7 @@ internal sealed class ManageSieveSession(ManageSieveOptions options, bool isTlsA
     private void Announce(string text, List<ManageSieveEffect> effects)
     {
         var mechanisms = options.Mechanisms.Where(name => options.AllowsMechanism(name, _channel));
-        effects.Add(Capabilities(mechanisms, OffersStartTls, User?.Address));
+        effects.Add(Capabilities(mechanisms, OffersStartTls, User?.Address, User is null ? Doors : null));
         effects.Add(Ok(text));
     }
 

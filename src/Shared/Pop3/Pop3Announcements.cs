@@ -1,4 +1,5 @@
 using System.Globalization;
+using MailCluster.Shared.Doors;
 using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Shared.Pop3;
@@ -9,22 +10,24 @@ internal sealed class Pop3Announcements(Pop3SessionOptions options)
     /// <summary>The responses without a retention period: two for each of the three kinds of channel.</summary>
     private readonly Pop3Effect.Reply?[] _capabilities = new Pop3Effect.Reply?[6];
 
-    /// <summary>The greeting. It has no timestamp, because APOP is not supported (STANXPOP3-V0012).</summary>
-    public Pop3Effect.Reply Greeting { get; } =
-        new(new Pop3Reply(true, OneLine(options.Banner.Replace('<', '(').Replace('>', ')'))));
+    private readonly Pop3Effect.Reply _greeting = GreetingOf(options.Banner);
+
+    public Pop3Effect.Reply Greet(DoorOffer? doors) => doors is null ? _greeting : GreetingOf(doors.Sign(options.Banner));
 
     /// <param name="channel">The connection's TLS state.</param>
     /// <param name="isAuthenticated">Whether the session is in the TRANSACTION state.</param>
     /// <param name="shortestRetention">The shortest retention period in days; null if messages never expire.</param>
-    public Pop3Effect.Reply Capabilities(SaslChannel channel, bool isAuthenticated, int? shortestRetention)
+    /// <param name="doors">Null unless the login may still be passed on to another server.</param>
+    public Pop3Effect.Reply Capabilities(
+        SaslChannel channel, bool isAuthenticated, int? shortestRetention, DoorOffer? doors = null)
     {
-        if (shortestRetention is not null)
+        if (shortestRetention is not null || doors is not null)
         {
-            return new(Render(channel, isAuthenticated, shortestRetention));
+            return new(Render(channel, isAuthenticated, shortestRetention, doors));
         }
 
         var index = (2 * (int)channel) + (isAuthenticated ? 1 : 0);
-        return _capabilities[index] ??= new(Render(channel, isAuthenticated, shortestRetention: null));
+        return _capabilities[index] ??= new(Render(channel, isAuthenticated, shortestRetention: null, doors));
     }
 
     /// <summary>
@@ -33,7 +36,7 @@ internal sealed class Pop3Announcements(Pop3SessionOptions options)
     /// before login because some users may have a longer one (§6.7). LOGIN-DELAY 0 lets clients poll as often as they
     /// like. IMPLEMENTATION is listed only after login, which §6.9 allows.
     /// </summary>
-    private Pop3Reply Render(SaslChannel channel, bool isAuthenticated, int? shortestRetention)
+    private Pop3Reply Render(SaslChannel channel, bool isAuthenticated, int? shortestRetention, DoorOffer? doors)
     {
         var expire = "EXPIRE NEVER";
         if (shortestRetention is { } days)
@@ -57,8 +60,13 @@ internal sealed class Pop3Announcements(Pop3SessionOptions options)
             lines.Add("IMPLEMENTATION " + OneLine(implementation));
         }
 
+        lines.RemoveAll(line => doors?.AllowsPop3(line) == false);
         return Pop3Reply.MultiLine("Capability list follows", [.. lines]);
     }
+
+    /// <summary>The greeting has no timestamp, because APOP is not supported (STANXPOP3-V0012).</summary>
+    private static Pop3Effect.Reply GreetingOf(string banner) =>
+        new(new Pop3Reply(true, OneLine(banner.Replace('<', '(').Replace('>', ')'))));
 
     private static string OneLine(string text) => text.ReplaceLineEndings(" ");
 }

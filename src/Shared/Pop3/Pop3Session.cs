@@ -1,3 +1,4 @@
+using MailCluster.Shared.Doors;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Pop3.Commands;
 using MailCluster.Shared.Sasl;
@@ -92,6 +93,9 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
 
     internal Pop3SessionOptions Options => options;
 
+    /// <summary>Null unless the host passes some logins on to other servers.</summary>
+    internal DoorOffer? Doors { get; init; }
+
     internal Pop3Maildrop Maildrop => _maildrop ?? throw new InvalidOperationException("No maildrop is open.");
 
     /// <summary>Whether closing the connection would break off a command or undo a DELE.</summary>
@@ -117,7 +121,7 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
     private Pop3Effect.Reply Numbers => field ??= new(Pop3Reply.ForNumbers());
 
     /// <summary>Sends the greeting (RFC 1939 §4).</summary>
-    public void Start(List<Pop3Effect> effects) => effects.Add(options.Announcements.Greeting);
+    public void Start(List<Pop3Effect> effects) => effects.Add(options.Announcements.Greet(Doors));
 
     /// <param name="line">The line without its CRLF. With it, the line must fit in <see cref="LineOctetsMax"/>.</param>
     public void Line(ReadOnlySpan<byte> line, List<Pop3Effect> effects)

@@ -129,6 +129,9 @@ public sealed record SaslIdentity(AccountId Account, TenantId Tenant, string Add
     /// <summary>The void time at a login by token or webmail, in Unix milliseconds. A later one ends it.</summary>
     internal long VoidBefore { get; init; }
 
+    /// <summary>The old server that has checked the password, or null if it was checked here.</summary>
+    internal Doors.DoorServer? PassedTo { get; init; }
+
     /// <summary>The other mailbox that the login opens, or null. All other members describe the person.</summary>
     internal Delegation? Delegation { get; init; }
 

@@ -174,6 +174,7 @@ internal static class AccessFeatures
         {
             Conversion = Conversions.Containment,
         },
+        new("door", OfDomain("domain_door", "domain").Transient("it names the old servers of this host")),
         new("state of a move", OfUser("user_move", "mailbox").Transient("it describes the mailbox on this server")),
         new(
             "open invitations",

@@ -40,7 +40,7 @@ internal static class SessionCommand
                     [
                         row.Id, row.Node, row.Protocol, row.Client, TimeText.Write(row.Connected),
                         Invariant($"{row.IdleSeconds} s"), row.Tls ?? "none", row.AppPassword ?? "",
-                        .. OnTerminal(row.Command ?? ""),
+                        .. OnTerminal(row.Passed ? "at the old server" : row.Command ?? ""),
                     ]),
                 ],
                 "The user has no open session.", "Node", "TLS", "Idle");

@@ -13,7 +13,8 @@ internal sealed record SessionView(
     long IdleSeconds,
     [property: Description("The TLS version, or null if the connection is not encrypted")] string? Tls,
     [property: Description("The name of the app password, or null if none was used")] string? AppPassword,
-    [property: Description("The command that is running, or null")] string? Command = null);
+    [property: Description("The command that is running, or null")] string? Command = null,
+    [property: Description("The session is passed on to the user's old server")] bool Passed = false);
 
 internal sealed record SessionsView(
     [property: Description("The sessions, oldest first; at most 1000 of each node")] IReadOnlyList<SessionView> Items,

@@ -1,5 +1,6 @@
 using System.Net;
 using MailCluster.Frontend.Edge.Diagnosis;
+using MailCluster.Frontend.Edge.Doors;
 using MailCluster.Intake;
 using MailCluster.Messages;
 using MailCluster.Shared;
@@ -54,6 +55,9 @@ internal interface ISessionTurns : ITransactionTurns
 
     /// <summary>Flushes the replies, then turns on compression in both directions.</summary>
     void Compress(Action then);
+
+    /// <summary>Flushes the replies that are written, and leaves the rest of the session to the old server.</summary>
+    void Pass(Func<Passage> takePassage);
 
     /// <summary>Sends data in pieces, waiting for the client to read enough of each.</summary>
     void Send(IOutgoing octets, Action then);

@@ -383,6 +383,14 @@ internal sealed class ImapDriver(ISessionTurns turns, ImapSession session, ImapB
             return;
         }
 
+        if (_login.Passed is { } passed)
+        {
+            Answer(new MailboxOpening(IsInUse: false) { Passed = passed });
+            _ = WriteReplies();
+            _login.Pass();
+            return;
+        }
+
         if (admission == LoginAdmission.Admitted)
         {
             _access = new MailboxAccess(services.Imap.Access, user)

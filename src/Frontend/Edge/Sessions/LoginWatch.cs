@@ -6,6 +6,7 @@ using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
+using MailCluster.Frontend.Edge.Doors;
 using MailCluster.Frontend.Edge.Timers;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
@@ -31,6 +32,9 @@ internal sealed class ConnectionLogin(SaslIdentity user, string protocol)
 
     /// <summary>The login has opened another mailbox, so its rights are read before every command.</summary>
     public bool IsDelegated => user.Delegation is not null;
+
+    /// <summary>The session runs at an old server. For SMTP, that server only checks the password.</summary>
+    public bool IsPassed => user.PassedTo is not null && protocol != "smtp";
 
     /// <summary>True from a check of a delegated login until the session has taken input.</summary>
     public bool IsAccessFresh { get; set; }
@@ -66,6 +70,7 @@ internal sealed class LoginWatch : IDisposable
     private readonly AccountDirectory _directory;
     private readonly ProfileCache _cache;
     private readonly LoginCheck _check;
+    private readonly DoorRoutes _doors;
     private readonly IdleClock _connections;
     private readonly ILogger _log;
     private readonly Lock _gate = new();
@@ -77,10 +82,11 @@ internal sealed class LoginWatch : IDisposable
 
     public LoginWatch(
         AccountDirectory directory, IDirectoryStore store, ProfileCache cache, Delegations delegations,
-        IdleClock connections, ILogger<LoginWatch> log)
+        DoorRoutes doors, IdleClock connections, ILogger<LoginWatch> log)
     {
         _directory = directory;
         _cache = cache;
+        _doors = doors;
         _connections = connections;
         _log = log;
         _check = new(directory, store, delegations);
@@ -131,8 +137,10 @@ internal sealed class LoginWatch : IDisposable
 
     private async ValueTask<ConnectionEndReason?> FindEndReasonAsync(ConnectionLogin login, IPAddress client)
     {
-        var (end, password, throttle) =
-            await _check.RunAsync(login.User, login.Password, ProtocolSwitch.Of(login.Protocol)).ConfigureAwait(false);
+        var checking = login.IsPassed
+            ? _doors.CheckAsync(login.User, login.Protocol)
+            : _check.RunAsync(login.User, login.Password, ProtocolSwitch.Of(login.Protocol));
+        var (end, password, throttle) = await checking.ConfigureAwait(false);
         login.Password = password;
         login.Throttle = throttle;
         var isRefused = throttle?.Refuses(client, _connections.Time.GetUtcNow()) == true;

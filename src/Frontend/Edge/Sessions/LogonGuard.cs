@@ -1,4 +1,5 @@
 using MailCluster.Actors.Limits;
+using MailCluster.Frontend.Edge.Doors;
 using MailCluster.Frontend.Sasl;
 using MailCluster.Intake.JunkControl;
 using MailCluster.Shared;
@@ -37,6 +38,12 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
 
     /// <summary>The last answer is a temporary failure because the account is locked or being moved.</summary>
     private bool _isStopped;
+
+    /// <summary>Null until a login is attempted while the host has a door.</summary>
+    public SessionDoor? Door { get; private set; }
+
+    /// <summary>A POP3 client has sent UTF8, which an old server must get before the login too.</summary>
+    public bool IsUtf8 { get; set; }
 
     private SourceKey Source => session.Connection.Forwarded is { } address
         ? SourceKey.Of(address.GetAddressBytes()) : session.Connection.Source;
@@ -102,6 +109,11 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         {
             session.Connection.Login = new(user, protocol);
             session.Transcript?.Note($"logged in as {user.Address}");
+        }
+
+        // A move takes a recorded login as proof that the user's clients know the copy here.
+        if (_isTrying && user.PassedTo is null)
+        {
             services.Login.Logins.Recent.Add(user.Account, protocol, session.Connection.LoginAddress);
 
             // A master who looks into a mailbox does not show its Junk folder to the user.
@@ -181,14 +193,31 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         {
             session.Timer.Excuse();
         }
+
+        if (answer is not SaslAnswer.PasswordAccepted)
+        {
+            Door?.Drop();
+        }
+
+        if (answer is SaslAnswer.Unavailable && Door?.Problem is { } problem)
+        {
+            session.Transcript?.Note($"the login was not passed on: {problem}");
+        }
     }
 
     private async ValueTask<SaslAnswer> AskAsync(SaslStep.Question question, ContextSlot context)
     {
         _isStopped = false;
         var name = LoginName.In(question);
-        var answer = await services.Login.Logins.AskAsync(protocol, name?.ForPerson(question) ?? question, context)
-            .ConfigureAwait(false);
+        var passed = await AskDoorAsync(question).ConfigureAwait(false);
+        if (passed is { Answer: not SaslAnswer.PasswordAccepted })
+        {
+            return NoteDoorFailure(passed);
+        }
+
+        var answer = passed?.Answer
+            ?? await services.Login.Logins.AskAsync(protocol, name?.ForPerson(question) ?? question, context)
+                .ConfigureAwait(false);
         if (question is SaslStep.CheckToken && answer.FindUser() is { } holder)
         {
             name = name?.WithProvenPerson(holder.Address);
@@ -233,6 +262,24 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         }
 
         return answer;
+    }
+
+    /// <summary>Returns null unless the login belongs to an old server.</summary>
+    private ValueTask<DoorAnswer?> AskDoorAsync(SaslStep.Question question)
+    {
+        if (services.Doors.Use.HasAny)
+        {
+            Door ??= new(session, protocol, services.Doors.Logins());
+        }
+
+        return Door?.AskAsync(question, IsUtf8) ?? default;
+    }
+
+    private SaslAnswer NoteDoorFailure(DoorAnswer failure)
+    {
+        _isStopped = failure.IsExcused;
+        _why = failure.Answer is SaslAnswer.PasswordRefused ? failure.Detail : null;
+        return failure.Answer;
     }
 
     /// <summary>Returns null unless only the user's lock, switch or refused address stops the login.</summary>

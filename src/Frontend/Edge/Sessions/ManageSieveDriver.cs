@@ -212,6 +212,11 @@ internal sealed class ManageSieveDriver(
             session.Admitted(refusal, _effects.List);
             turns.Connection.InactivityTimeout =
                 refusal is null ? binding.AuthenticatedTimeout : binding.Edge.InactivityTimeout;
+            if (_login.Passed is not null)
+            {
+                _ = WriteReplies();
+                _login.Pass();
+            }
         });
 
     private void Release()

@@ -61,6 +61,6 @@ internal sealed class OpenSessions(
             IdOf(connection), options.Node.Name, login.Protocol,
             (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString(),
             connections.Time.GetUtcNow() - connection.Age, connection.IdleMilliseconds / 1000, connection.Tls?.Protocol,
-            login.User.AppPassword?.ToString(CultureInfo.InvariantCulture));
+            login.User.AppPassword?.ToString(CultureInfo.InvariantCulture), Passed: login.IsPassed);
     }
 }

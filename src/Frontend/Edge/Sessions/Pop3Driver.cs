@@ -46,7 +46,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
     /// In a cluster, a drain lets a logged-in session run until its QUIT (invariant I7). A single node waits only for
     /// unfinished work, because no other node accepts mail while it drains.
     /// </summary>
-    public bool IsBusy => services.IsSingleNode ? session.HasUnfinishedWork : session.IsAuthenticated;
+    public bool IsBusy => services.IsSingleNode ? session.HasUnfinishedWork : session.IsAuthenticated || IsPassed;
 
     public bool IsInCommand => session.State == Pop3States.Sasl;
 
@@ -57,6 +57,8 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
     public long Messages { get; private set; }
 
     public long ProtocolErrors => session.ProtocolErrors;
+
+    private bool IsPassed => turns.Connection.Login is { IsPassed: true };
 
     public void Start(ConnectionSlot slot, DateTimeOffset now)
     {
@@ -197,6 +199,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
     {
         // The metrics count logins by SASL mechanism. PASS has none, so it is counted under its own name.
         var command = session.CommandName == "PASS" ? "PASS" : null;
+        _login.IsUtf8 = session.IsUtf8;
         _login.Ask(ask.Question, answer => Answer(new Pop3Answer.Sasl(answer)), command);
     }
 
@@ -214,6 +217,11 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
     {
         switch (admission)
         {
+            case LoginAdmission.Admitted when _login.Passed is not null:
+                Write(Pop3Replies.LoggedIn.Value);
+                turns.Connection.InactivityTimeout = binding.AuthenticatedTimeout;
+                _login.Pass();
+                break;
             case LoginAdmission.Admitted:
                 turns.Ask(OpenAsync(user.Mailbox), OnMaildropOpened);
                 break;

@@ -122,7 +122,8 @@ internal sealed partial class SessionActor
         try
         {
             _connection.EndCommit();
-            var isBetweenReplies = _transfer.Outgoing is null && _awaited.Now == Waiting.ForNothing;
+            var isBetweenReplies =
+                _transfer.Outgoing is null && _awaited.Now == Waiting.ForNothing && _phase != SessionPhase.Passing;
             if (_driver is not null && _ended is null && isBetweenReplies)
             {
                 SendLastLine(ConnectionEndReason.ServerFault);

@@ -137,6 +137,9 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
                 case SessionPhase.Serving:
                     HandleWhileServing(message);
                     break;
+                case SessionPhase.Passing:
+                    HandleWhilePassing(message, _passed!.Value.Session);
+                    break;
                 case SessionPhase.Closed:
                     return;
             }
@@ -166,7 +169,7 @@ internal sealed partial class SessionActor : UntypedActor, ISessionTurns
         if (_connection is not null)
         {
             var reason = _ended ?? _connection.Expired ?? ConnectionEndReason.ServerFault;
-            _ = _connections.EndAsync(_connection, _binding.Edge, reason, _driver);
+            _ = EndConnectionAsync(reason);
         }
     }
 

@@ -1,5 +1,6 @@
 using MailCluster.Actors.Limits;
 using MailCluster.Shared;
+using MailCluster.Shared.Doors;
 using MailCluster.Shared.Sasl;
 
 namespace MailCluster.Frontend.Edge.Sessions;
@@ -23,6 +24,18 @@ internal sealed class SessionLogin(ISessionTurns turns, string protocol, EdgeSer
 {
     private readonly LogonGuard _guard = new(turns, protocol, services);
     private (string Scope, AccountId Person)? _permit;
+
+    /// <summary>Null unless an old server has accepted the login. After the reply, call <see cref="Pass"/>.</summary>
+    public DoorResult? Passed => _guard.Door?.Accepted;
+
+    /// <inheritdoc cref="LogonGuard.IsUtf8"/>
+    public bool IsUtf8
+    {
+        set => _guard.IsUtf8 = value;
+    }
+
+    /// <inheritdoc cref="ISessionTurns.Pass"/>
+    public void Pass() => turns.Pass(() => _guard.Door!.Take()!);
 
     /// <inheritdoc cref="LogonGuard.Ask"/>
     /// <param name="command">"PASS" or "LOGIN" if that command asks. They have no SASL exchange to count them.</param>
@@ -80,6 +93,7 @@ internal sealed class SessionLogin(ISessionTurns turns, string protocol, EdgeSer
     /// <summary>Ends the login while the connection stays open.</summary>
     public void LogOut()
     {
+        _guard.Door?.Drop();
         ReleasePermit();
         turns.Connection.Login = null;
     }
@@ -87,6 +101,7 @@ internal sealed class SessionLogin(ISessionTurns turns, string protocol, EdgeSer
     /// <summary>Releases everything at the end of the connection.</summary>
     public void Abandon()
     {
+        _guard.Door?.Abandon();
         _guard.LeaveContext();
         ReleasePermit();
     }

@@ -12,5 +12,8 @@ internal enum SessionPhase : byte
     /// <summary>A TLS handshake is running, before the greeting or after STARTTLS. No commands are read.</summary>
     Handshaking,
     Serving,
+
+    /// <summary>An old server has accepted the login, and the bytes are copied in both directions.</summary>
+    Passing,
     Closed,
 }

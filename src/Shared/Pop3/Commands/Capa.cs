@@ -18,6 +18,7 @@ internal static class Capa
         }
 
         effects.Add(session.Options.Announcements.Capabilities(
-            session.Channel, session.IsAuthenticated, session.ShortestRetention));
+            session.Channel, session.IsAuthenticated, session.ShortestRetention,
+            session.IsAuthenticated ? null : session.Doors));
     }
 }

@@ -139,6 +139,8 @@ internal static class DirectoryReads
         var isTenantSuspended = fields.Flag(OfTenant("CAST(t.is_suspended AS bigint)"));
         var relay = fields.TextOrNull(Setting("relay"));
         var trustedServers = fields.TextOrNull(Setting(DomainSettingStore.RelayTrust));
+        var door = fields.TextOrNull(
+            "(SELECT o.settings FROM domain_door l JOIN door o ON o.id = l.door WHERE l.domain = domain.id)");
         var pools = fields.TextOrNull(Settings(SendingStore.NamesPool));
         var tenantLock = fields.NumberOrNull(OfTenant(HostLockSql.OfTenant));
         var routing = fields.Number("routing");
@@ -152,6 +154,7 @@ internal static class DirectoryReads
             IsTenantSuspended = isTenantSuspended(row),
             Relay = relay(row),
             TrustedServers = trustedServers(row),
+            Door = door(row),
             Pools = pools(row),
             TenantLock = (HostLock)(tenantLock(row) ?? 0),
             LastMx = (MxLocation)(lastMx(row) ?? 0),

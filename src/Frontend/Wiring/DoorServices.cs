@@ -1,0 +1,22 @@
+using MailCluster.Admin.Migration.Doors;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Edge;
+using MailCluster.Frontend.Edge.Doors;
+using MailCluster.Remote.Doors;
+using MailCluster.Storage.Stores.Migration;
+
+namespace MailCluster.Frontend.Wiring;
+
+/// <summary>Registers what passes logins on to old servers.</summary>
+internal static class DoorServices
+{
+    public static void AddDoors(this IServiceCollection services)
+    {
+        services.AddSingleton<DoorUse>().AddSingleton<DoorRoutes>().AddSingleton<DoorMetrics>();
+        services.AddSingleton<DoorClient>().AddSingleton<DoorLoad>().AddSingleton<DoorLogins>();
+        services.AddSingleton<Func<DoorLogins>>(static node => node.GetRequiredService<DoorLogins>);
+        services.AddSingleton<DoorDependencies>();
+        services.AddKeyedSingleton<INodeAnswerer>(
+            UserDoorInfo.Question, static (node, _) => node.GetRequiredService<DoorLoad>());
+    }
+}

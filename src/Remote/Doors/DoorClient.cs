@@ -1,0 +1,140 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Text;
+using MailCluster.Remote.Dns;
+using MailCluster.Remote.Routing;
+using MailCluster.Remote.Smtp;
+using MailCluster.Shared.Doors;
+using RouteOptions = MailCluster.Remote.Routing.RouteOptions;
+
+namespace MailCluster.Remote.Doors;
+
+/// <param name="Connection">Null unless the server has accepted a login. The caller must dispose of it.</param>
+internal sealed record DoorOutcome(DoorResult Result, DoorConnection? Connection = null);
+
+/// <summary>Connects to an old server and logs in. Only the host names such servers, so any address is allowed.</summary>
+internal sealed class DoorClient(IDnsLookup dns, RouteOptions routes, SmtpClientOptions smtp, TimeProvider time)
+{
+    /// <summary>Dovecot delays a login by up to 15 seconds after failures from the same address.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+
+    private const int ReplyLinesMax = 200;
+
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
+
+    /// <param name="login">Null only asks for the capabilities.</param>
+    /// <param name="mark">See <see cref="DoorOffer"/>.</param>
+    /// <exception cref="OperationCanceledException">The caller has cancelled.</exception>
+    public async Task<DoorOutcome> RunAsync(
+        Door door, DoorServer server, DoorLogin? login, string mark, CancellationToken cancellationToken)
+    {
+        using var timeout = new CancellationTokenSource(Timeout, time);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        var tls = new DoorTls(door, server, smtp.Roots, time);
+        DoorConnection? connection = null;
+        try
+        {
+            connection = await ConnectAsync(server, stop.Token);
+            if (door.ClientAddress == ClientAddressTransfer.Proxy)
+            {
+                await connection.WriteAsync(OutgoingProxyHeader.For(login), stop.Token);
+            }
+
+            if (server.IsTlsFromStart)
+            {
+                await connection.StartTlsAsync(tls.CreateOptions(), stop.Token);
+            }
+
+            var result = await TalkAsync(connection, DoorDialogue.For(door, server, login, mark), tls, stop.Token);
+            if (login is null || result.Verdict != DoorVerdict.Accepted)
+            {
+                return new(result);
+            }
+
+            var outcome = new DoorOutcome(result, connection);
+            connection = null;
+            return outcome;
+        }
+        catch (Exception e) when (e is IOException or SocketException or AuthenticationException
+            or OperationCanceledException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return new(new(DoorVerdict.Failed, tls.Problem ?? Describe(e)));
+        }
+        finally
+        {
+            connection?.Dispose();
+        }
+    }
+
+    private static string Describe(Exception failure) => failure switch
+    {
+        OperationCanceledException => "The server did not answer in time.",
+        AuthenticationException => "The TLS handshake failed; check that the URL's scheme fits the port.",
+        _ => $"{failure.Message.TrimEnd('.')}.",
+    };
+
+    private static async Task<DoorResult> TalkAsync(
+        DoorConnection connection, DoorDialogue dialogue, DoorTls tls, CancellationToken cancellationToken)
+    {
+        foreach (var step in dialogue.Run())
+        {
+            if (step is DoorStep.Ask ask)
+            {
+                await AskAsync(connection, ask, dialogue.Reply, cancellationToken);
+            }
+            else
+            {
+                await connection.StartTlsAsync(tls.CreateOptions(), cancellationToken);
+            }
+        }
+
+        return dialogue.Result;
+    }
+
+    private static async Task AskAsync(
+        DoorConnection connection, DoorStep.Ask ask, List<string> reply, CancellationToken cancellationToken)
+    {
+        if (ask.Commands.Length > 0)
+        {
+            await connection.WriteAsync(Encoding.UTF8.GetBytes(ask.Commands), cancellationToken);
+        }
+
+        reply.Clear();
+        do
+        {
+            if (reply.Count == ReplyLinesMax)
+            {
+                throw new IOException("The server sent a reply that is too long.");
+            }
+
+            reply.Add(await connection.ReadLineAsync(cancellationToken));
+        }
+        while (!ask.IsComplete(reply));
+    }
+
+    /// <summary>Tries the server's addresses in turn.</summary>
+    private async Task<DoorConnection> ConnectAsync(DoorServer server, CancellationToken cancellationToken)
+    {
+        var addresses = await HostAddresses.FindAsync(
+            dns, routes, server.Host, isNamedByOperator: true, cancellationToken);
+        var problem = $"DNS has given no address for {server.Host}";
+        foreach (var address in addresses.InOrder)
+        {
+            using var timeout = new CancellationTokenSource(ConnectTimeout, time);
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+            try
+            {
+                return await DoorConnection.OpenAsync(new IPEndPoint(address, server.Port), stop.Token);
+            }
+            catch (Exception e) when (e is SocketException or OperationCanceledException)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                problem = $"Could not connect to {address}: {(e is SocketException ? e.Message : "no answer")}";
+            }
+        }
+
+        throw new IOException(problem);
+    }
+}
