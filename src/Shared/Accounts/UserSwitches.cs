@@ -28,8 +28,11 @@ internal enum UserSwitches
     Visible = 256,
     Jmap = 512,
 
+    /// <summary>Fetching the user's old mail from another server. The host's own commands ignore it.</summary>
+    Import = 1024,
+
     /// <summary>The switches that containment turns off.</summary>
-    Services = Imap | Pop3 | Smtp | Sieve | Dav | Sending | OutsideForwarding | Jmap,
+    Services = Imap | Pop3 | Smtp | Sieve | Dav | Sending | OutsideForwarding | Jmap | Import,
     All = Services | Sharing | Visible,
 }
 
