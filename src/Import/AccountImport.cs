@@ -221,7 +221,7 @@ internal sealed class AccountImport(AdminClient client, TimeProvider time, Impor
             cancellationToken);
         if (folder.Target is { } target)
         {
-            var run = new ImportRun(client, _node, time, report, folder, history.Source);
+            var run = new ImportRun(_node, time, report, folder, history.Source);
             folder.IsWhole = await TryReadAsync(
                 folder.Folder, report, run.RunAsync(differences.Arrivals, progress, cancellationToken));
 

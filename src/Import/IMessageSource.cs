@@ -112,7 +112,11 @@ internal sealed class UnreadableFolder(string reason) : IMessageSource
 }
 
 /// <summary>An error in an import source. The message is shown to the administrator.</summary>
-internal sealed class SourceFault(string message) : Exception(message);
+internal sealed class SourceFault(string message, Exception? cause = null) : Exception(message, cause)
+{
+    /// <summary>The wait that the server asks for, if it throttles the account.</summary>
+    public TimeSpan? RetryAfter { get; init; }
+}
 
 /// <summary>One folder of a source cannot be read. The import continues with the other folders.</summary>
 internal sealed class FolderFault(string message) : Exception(message);

@@ -16,12 +16,12 @@ namespace MailCluster.Import;
 /// </summary>
 /// <param name="sourceId">See <see cref="MessageNote.Source"/>.</param>
 internal sealed class ImportRun(
-    AdminClient client, PassClient node, TimeProvider time, ImportReport report, ListedFolder folder, string sourceId)
+    IImportTarget node, TimeProvider time, ImportReport report, ListedFolder folder, string sourceId)
 {
     /// <summary>
     /// A batch is sent when it reaches this many bytes, enough to make the cost of a commit negligible.
     /// </summary>
-    private const long BatchOctets = 2 * 1024 * 1024;
+    public const long BatchOctets = 2 * 1024 * 1024;
 
     private static readonly TimeSpan WaitMin = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
@@ -33,8 +33,6 @@ internal sealed class ImportRun(
     private readonly List<MovedMessage> _moves = [];
     private long _octets;
     private bool _mayBeThere;
-
-    private string Path => $"mailboxes/{AdminClient.Escape(report.Mailbox)}/messages";
 
     private int Target => folder.Target!.Number;
 
@@ -145,7 +143,7 @@ internal sealed class ImportRun(
 
     private async Task MoveAllAsync(CancellationToken cancellationToken)
     {
-        report.Moved += await node.ChangeAsync(_moves, static part => new(Moves: part), cancellationToken);
+        report.Moved += await node.MoveAsync(_moves, cancellationToken);
         _moves.Clear();
     }
 
@@ -182,8 +180,7 @@ internal sealed class ImportRun(
             return;
         }
 
-        var answer = await client.PostAsync(
-            Path, content, sent.Sum(one => one.Octets), UploadJson.Default.UploadAnswer, cancellationToken);
+        var answer = await node.UploadAsync(content, sent.Sum(one => one.Octets), cancellationToken);
         for (var index = 0; index < answer.Results.Count; index++)
         {
             Take(sent[index].Message, sent[index].Octets, answer.Results[index]);

@@ -29,6 +29,9 @@ internal sealed record SourceMessage(
     /// <summary>The IMAP UID in the old folder, or 0 if there is none to keep.</summary>
     public uint Uid { get; init; }
 
+    /// <summary>Gmail's X-GM-MSGID, which is the same under every label, or null.</summary>
+    public ulong? GmailId { get; init; }
+
     /// <summary>The IMAP keywords, not including system flags.</summary>
     public IReadOnlyList<string> Keywords { get; init; } = [];
 

@@ -50,6 +50,8 @@ public sealed record MailClusterOptions
 
     internal WebhookOptions Webhooks { get; init; } = new();
 
+    internal MailCluster.Admin.Migration.OldMail.OldMailOptions Import { get; init; } = new();
+
     internal ProviderOptions SingleSignOn { get; init; } = SingleSignOnSettings.Preset;
 
     internal RestoreOptions Restore { get; init; } = RestoreOptions.None;
@@ -162,6 +164,9 @@ public sealed record MailClusterOptions
             Reports = reader.Section("Reports",
                 "DMARC reports, TLS reports and complaints. Use the same settings on all nodes.", ReportSettings.Read),
             Webhooks = reader.Section("Webhooks", "Sending events to other systems.", WebhookSettings.Read),
+            Import = reader.Section("Import",
+                "Imports of old mail that users start themselves. Use the same settings on all nodes.",
+                OldMailSettings.Read),
             SingleSignOn = reader.Section("SingleSignOn", "Connections to login providers.", SingleSignOnSettings.Read),
             Restore = reader.Section("Restore",
                 "Trial restores, and the backups from which the admin API and the console restore a tenant or mailbox.",

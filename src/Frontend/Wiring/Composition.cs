@@ -187,6 +187,7 @@ internal static class Composition
         services.AddJunkLearning(options.Junk);
         services.AddFeedback(options.Reports);
         services.AddWebhooks(options.Webhooks);
+        services.AddOldMail(options.Import);
         services.AddSingleSignOn(options);
         services.AddSending(options);
         services.AddWebListeners();

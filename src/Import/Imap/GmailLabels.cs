@@ -81,7 +81,12 @@ internal sealed class GmailLabels
     public IEnumerable<string> KeywordsOf(IMessageSummary message) =>
         message.GMailMessageId is { } id && _messages.TryGetValue(id, out var found) ? found.Keywords : [];
 
-    private static int RankOf(FolderAttributes attributes) => attributes.HasFlag(FolderAttributes.Inbox) ? 0
+    /// <summary>Returns the keywords of a message from its X-GM-LABELS, without that of its own folder.</summary>
+    public static IEnumerable<string> KeywordsOf(IMessageSummary message, string path) =>
+        (message.GMailLabels ?? []).Where(label => !label.StartsWith('\\') && label != path).Select(KeywordOf);
+
+    /// <summary>A message goes to that of its folders which has the lowest rank.</summary>
+    public static int RankOf(FolderAttributes attributes) => attributes.HasFlag(FolderAttributes.Inbox) ? 0
         : attributes.HasFlag(FolderAttributes.All) ? 3 : (attributes & Builtin) != 0 ? 1 : 2;
 
     /// <summary>

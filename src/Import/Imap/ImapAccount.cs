@@ -18,13 +18,15 @@ internal sealed class ImapAccount : IDisposable
     private readonly ImapConnection _connection;
     private readonly ImapRetries _retries;
     private readonly ImapMetadata _metadata;
+    private readonly IImapGuard? _guard;
 
     public ImapAccount(ImapServer server, ImapCredentials login, ImapLimits limits, TimeProvider time)
     {
         _server = server;
         _login = login;
-        _pacing = new ImapPacing(time);
-        _connection = new ImapConnection(server, login, _pacing);
+        _pacing = new ImapPacing(time, limits.Guard);
+        _guard = limits.Guard;
+        _connection = new ImapConnection(server, login, _pacing, limits.Guard);
         _retries = new ImapRetries(server, login, _connection, _pacing, limits, time);
         _metadata = new ImapMetadata(server);
         Time = time;
@@ -39,6 +41,16 @@ internal sealed class ImapAccount : IDisposable
     public string User => _login.User;
 
     public TimeProvider Time { get; }
+
+    /// <inheritdoc cref="ImapConnection.IsGmail"/>
+    public bool IsGmail => _connection.IsGmail;
+
+    /// <inheritdoc cref="ImapPacing.Downloads"/>
+    public (DateTimeOffset End, long Bytes) Downloads
+    {
+        get => _pacing.Downloads;
+        set => _pacing.Downloads = value;
+    }
 
     public void Dispose()
     {
@@ -97,9 +109,28 @@ internal sealed class ImapAccount : IDisposable
                 Places = index == 0 ? places : [],
                 UnreadNames = index == 0 ? unread : [],
             };
-            var declaredUse = ImapFolders.SpecialUseOf(folder.Attributes);
-            var source = new SourceFolder(name, declaredUse ?? SourceFolder.UseOf(name), folder.IsSubscribed, messages);
-            candidates.Add((source, IsDeclared: declaredUse is not null, HasMessages: count > 0));
+            candidates.Add(CandidateOf(folder, name, messages));
+        }
+
+        return [.. SourceFolder.WithBestUses(candidates), .. listing.RefusedNamespaces];
+    }
+
+    /// <summary>
+    /// Lists the user's folders for <see cref="ImapFolderSource.OpenWindowAsync"/>, without reading their messages.
+    /// Gmail's are ordered by rank, and each still shows all its messages.
+    /// </summary>
+    /// <exception cref="SourceFault">The server is unreachable or refuses the login.</exception>
+    public async Task<IReadOnlyList<SourceFolder>> ListForWindowsAsync(CancellationToken cancellationToken)
+    {
+        var listing = await AskAsync(
+            client => ListFoldersAsync(client, static _ => { }, cancellationToken), cancellationToken);
+        var names = listing.Folders.Select(static folder => folder.Name);
+        List<(SourceFolder Folder, bool IsDeclared, bool HasMessages)> candidates = [];
+        foreach (var folder in listing.Folders.OrderBy(each => IsGmail ? GmailLabels.RankOf(each.Attributes) : 0))
+        {
+            var name = IsGmail ? GmailLabels.NameOf(folder.Name, folder.Attributes, names) : folder.Name;
+            var messages = new ImapFolderSource(this, folder.Path, folder.Count) { Attributes = folder.Attributes };
+            candidates.Add(CandidateOf(folder, name, messages));
         }
 
         return [.. SourceFolder.WithBestUses(candidates), .. listing.RefusedNamespaces];
@@ -123,6 +154,14 @@ internal sealed class ImapAccount : IDisposable
     /// <exception cref="FolderFault">The server refuses the command.</exception>
     public Task<SourceMetadata?> ReadMetadataAsync(string? path, CancellationToken cancellationToken) =>
         AskAsync(client => GetMetadataAsync(client, path, cancellationToken), cancellationToken);
+
+    private static (SourceFolder Folder, bool IsDeclared, bool HasMessages) CandidateOf(
+        ReadableFolder folder, string name, ImapFolderSource messages)
+    {
+        var declaredUse = ImapFolders.SpecialUseOf(folder.Attributes);
+        var source = new SourceFolder(name, declaredUse ?? SourceFolder.UseOf(name), folder.IsSubscribed, messages);
+        return (source, IsDeclared: declaredUse is not null, HasMessages: messages.Total > 0);
+    }
 
     private static async Task<T> OpenAndReadAsync<T>(
         ImapClient client, string path, Func<ImapFolder, Task<T>> read, CancellationToken cancellationToken)
@@ -151,7 +190,8 @@ internal sealed class ImapAccount : IDisposable
             return PublicFolderLister.ListAsync(client, cancellationToken);
         }
 
-        return new PersonalFolderLister(client, _connection.IsGmail, leftOut).ListAsync(cancellationToken);
+        var lister = new PersonalFolderLister(client, _connection.IsGmail, leftOut) { Guard = _guard };
+        return lister.ListAsync(cancellationToken);
     }
 
     private async Task<List<AclEntry>?> GetAclAsync(ImapClient client, string path, CancellationToken cancellationToken)

@@ -1,10 +1,12 @@
+using System.Net.Security;
 using MailKit.Net.Imap;
 
 namespace MailCluster.Import.Imap;
 
 /// <summary>The connection of one account to the old IMAP server. It connects and logs in on demand.</summary>
 /// <param name="pacing">Counts the downloaded bytes.</param>
-internal sealed class ImapConnection(ImapServer server, ImapCredentials login, ImapPacing pacing) : IDisposable
+internal sealed class ImapConnection(ImapServer server, ImapCredentials login, ImapPacing pacing, IImapGuard? guard)
+    : IDisposable
 {
     private ImapClient? _client;
 
@@ -26,7 +28,8 @@ internal sealed class ImapConnection(ImapServer server, ImapCredentials login, I
 
         Close();
         await login.PrepareAsync(cancellationToken);
-        _client = new ImapClient(pacing) { CheckCertificateRevocation = false };
+        _client = guard is null ? new ImapClient(pacing) : new GuardedClient(pacing, guard);
+        _client.CheckCertificateRevocation = false;
         if (!server.IsChecked)
         {
 #pragma warning disable CA5359 // requested with --insecure, for old servers whose certificates cannot be verified
@@ -34,8 +37,19 @@ internal sealed class ImapConnection(ImapServer server, ImapCredentials login, I
 #pragma warning restore CA5359
         }
 
-        await _client.ConnectAsync(server.Host, server.Port, server.Security, cancellationToken);
-        await login.AuthenticateAsync(_client, cancellationToken);
+        if (guard is null)
+        {
+            await _client.ConnectAsync(server.Host, server.Port, server.Security, cancellationToken);
+            await login.AuthenticateAsync(_client, cancellationToken);
+        }
+        else
+        {
+            var stream = await guard.ConnectAsync(cancellationToken);
+            await _client.ConnectAsync(stream, server.Host, server.Port, server.Security, cancellationToken);
+            await login.AuthenticateOnceAsync(_client, cancellationToken);
+            await guard.NoteLoginAsync(cancellationToken);
+        }
+
         IsGmail = _client.Capabilities.Contains(ImapCapability.GMailExt1);
         if (_client.Capabilities.Contains(ImapCapability.UTF8Accept))
         {
@@ -51,5 +65,18 @@ internal sealed class ImapConnection(ImapServer server, ImapCredentials login, I
     {
         _client?.Dispose();
         _client = null;
+    }
+
+    /// <summary>Verifies certificates without the downloads that a certificate can ask for.</summary>
+    private sealed class GuardedClient(ImapPacing pacing, IImapGuard guard) : ImapClient(pacing)
+    {
+        protected override SslClientAuthenticationOptions GetSslClientAuthenticationOptions(
+            string host, RemoteCertificateValidationCallback remoteCertificateValidationCallback)
+        {
+            var options = base.GetSslClientAuthenticationOptions(host, remoteCertificateValidationCallback);
+            options.CertificateChainPolicy = guard.Tls.CertificateChainPolicy;
+            ServerCertificateValidationCallback = guard.Tls.RemoteCertificateValidationCallback;
+            return options;
+        }
     }
 }

@@ -38,6 +38,19 @@ internal sealed class ImapCredentials(ImapServer server, string user, string pas
         return client.AuthenticateAsync(_tokenMechanism, cancellationToken);
     }
 
+    /// <summary>Sends the password once. MailKit would try a wrong one with every mechanism in turn.</summary>
+    public Task AuthenticateOnceAsync(ImapClient client, CancellationToken cancellationToken)
+    {
+        if (client.AuthenticationMechanisms.Contains("PLAIN"))
+        {
+            return client.AuthenticateAsync(new SaslMechanismPlain(user, password), cancellationToken);
+        }
+
+        // Without mechanisms, MailKit uses the command LOGIN.
+        client.AuthenticationMechanisms.Clear();
+        return client.AuthenticateAsync(user, password, cancellationToken);
+    }
+
     /// <summary>Notes why a request has failed. If the server has refused the token, the next is a new one.</summary>
     public void Failed(Exception fault)
     {

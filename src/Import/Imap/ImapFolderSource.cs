@@ -26,6 +26,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
         | MessageSummaryItems.InternalDate | MessageSummaryItems.Size;
 
     private readonly Dictionary<uint, FetchedMessage> _fetched = [];
+    private readonly ImapWindow _window = new();
     private IReadOnlyList<IMessageSummary> _messages = [];
     private uint _uidValidity;
     private bool _isListed;
@@ -35,6 +36,14 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
 
     /// <summary>On Gmail, this is also set for a folder that copies all its messages.</summary>
     public GmailLabels? Gmail { get; init; }
+
+    public string Path => path;
+
+    /// <summary>Set only for a folder that is read in windows.</summary>
+    public FolderAttributes Attributes { get; init; }
+
+    /// <summary>The download of a larger message is given up, so that it cannot be opened.</summary>
+    public long MessageOctetsMax { get; set; } = long.MaxValue;
 
     public long Total => count;
 
@@ -82,6 +91,31 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
         // A server may show a folder as empty if it has the index but cannot read the mail.
         (before, _isListed) = before == 0 && count > 0 && Gmail is null ? (count, false) : (before, _isListed);
         Warnings = [.. SourceFolder.NameWarnings(path.Split(opened.DirectorySeparator)), .. ListingWarnings(before)];
+    }
+
+    /// <summary>Replaces <see cref="OpenAsync"/>: <see cref="Read"/> then returns only the next few messages.</summary>
+    /// <param name="after">The last UID of the previous window. It is ignored if the UIDVALIDITY has changed.</param>
+    /// <exception cref="FolderFault">The server refuses the folder, or the folder no longer exists.</exception>
+    public async Task OpenWindowAsync(uint uidValidity, uint after, CancellationToken cancellationToken)
+    {
+        var items = account.IsGmail
+            ? Items | MessageSummaryItems.GMailMessageId | MessageSummaryItems.GMailLabels : Items;
+        _messages = await account.ReadAsync(
+            path,
+            folder =>
+            {
+                _uidValidity = folder.UidValidity;
+                return _window.ListAsync(folder, _uidValidity == uidValidity ? after : 0, items, cancellationToken);
+            },
+            cancellationToken);
+        UidValidity = _uidValidity;
+    }
+
+    /// <summary>Frees the listing and the downloaded messages.</summary>
+    public void CloseWindow()
+    {
+        _messages = [];
+        Forget([]);
     }
 
     /// <summary>The size and the arrival date, which a move keeps too, are compared before the header.</summary>
@@ -174,8 +208,8 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
         {
             var message = _messages[index];
             var uid = message.UniqueId.Id;
-            string[] keywords =
-                [.. message.Keywords ?? Enumerable.Empty<string>(), .. Labels?.KeywordsOf(message) ?? []];
+            var labels = Labels?.KeywordsOf(message) ?? GmailLabels.KeywordsOf(message, path);
+            string[] keywords = [.. message.Keywords ?? Enumerable.Empty<string>(), .. labels];
             yield return new SourceMessage(
                 $"{path}, UID {uid}",
                 SourceKey.Of("imap", $"{account.User}\n{path}\n{_uidValidity}\n{uid}"),
@@ -188,6 +222,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
                     : throw new SourceFault("The old server did not return the message: it was deleted or is damaged."))
             {
                 Uid = uid,
+                GmailId = message.GMailMessageId,
                 LacksDate = message.InternalDate is null,
                 Keywords = [.. keywords.Where(UploadHeaders.IsKeyword)],
                 LosesFlags = !keywords.All(UploadHeaders.IsKeyword),
@@ -295,7 +330,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
             {
                 octets = file.Octets;
                 var from = (int)octets;
-                if (!await TryFetchAsync(
+                if (octets > MessageOctetsMax || !await TryFetchAsync(
                     uid, from, SmallOctets, piece => file.WriteAsync(piece, from, cancellationToken),
                     cancellationToken))
                 {

@@ -18,13 +18,16 @@ internal sealed record ImapLimits
 
     /// <summary>Tells the administrator about a wait.</summary>
     public Action<string>? Notify { get; init; }
+
+    /// <summary>Set inside a node, where the server is a tenant's choice.</summary>
+    public IImapGuard? Guard { get; init; }
 }
 
 /// <summary>
 /// Decides how long to wait when the old server throttles an account, and counts the downloaded bytes. There are no
 /// standard response codes for throttling, so the texts of Microsoft 365 and Gmail are recognized.
 /// </summary>
-internal sealed partial class ImapPacing(TimeProvider time) : IProtocolLogger
+internal sealed partial class ImapPacing(TimeProvider time, IImapGuard? guard = null) : IProtocolLogger
 {
     private const string NotConnected = "authenticated but not connected";
     private const int BackoffMillisecondsMin = 1000;
@@ -37,6 +40,13 @@ internal sealed partial class ImapPacing(TimeProvider time) : IProtocolLogger
     private long _bytes;
 
     public IAuthenticationSecretDetector? AuthenticationSecretDetector { get; set; }
+
+    /// <summary>The downloads of the current day. An import that runs in turns carries them over.</summary>
+    public (DateTimeOffset End, long Bytes) Downloads
+    {
+        get => (_dayEnd, _bytes);
+        set => (_dayEnd, _bytes) = value;
+    }
 
     /// <summary>True if the fault is about the session or the account, and not about a message or a folder.</summary>
     public static bool IsTemporary(Exception fault) => IsTokenExpired(fault) || DelayAfter(fault, 0) is not null;
@@ -98,11 +108,13 @@ internal sealed partial class ImapPacing(TimeProvider time) : IProtocolLogger
         return dailyBytes > 0 && _bytes >= dailyBytes ? _dayEnd - now : null;
     }
 
-    public void LogServer(byte[] buffer, int offset, int count) => _bytes += count;
-
-    public void LogClient(byte[] buffer, int offset, int count)
+    public void LogServer(byte[] buffer, int offset, int count)
     {
+        _bytes += count;
+        guard?.Inspect(buffer.AsSpan(offset, count));
     }
+
+    public void LogClient(byte[] buffer, int offset, int count) => guard?.NoteCommand();
 
     public void LogConnect(Uri uri)
     {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net.Sockets;
+using MailCluster.Actors.Storage;
 using MailCluster.Remote.OAuth;
 using MailKit;
 using MailKit.Net.Imap;
@@ -45,8 +46,12 @@ internal sealed class ImapRetries(
         {
             try
             {
-                var client = await connection.OpenAsync(cancellationToken);
-                return await ask(client);
+                return await TryAsync(ask, cancellationToken);
+            }
+            catch (Exception) when (limits.Guard?.Fault is { } violation)
+            {
+                connection.Close();
+                throw violation;
             }
             catch (Exception fault) when (ImapPacing.DelayAfter(fault, throttleCount) is { } delay)
             {
@@ -65,7 +70,11 @@ internal sealed class ImapRetries(
             }
             catch (Exception fault) when (Explain(fault) is { } explanation)
             {
-                throw new SourceFault(explanation);
+                throw new SourceFault(explanation, fault);
+            }
+            catch (Exception fault) when (limits.Guard is not null && IsOfParser(fault))
+            {
+                throw new SourceFault($"{server} sent an answer that cannot be read.", fault);
             }
         }
     }
@@ -73,6 +82,24 @@ internal sealed class ImapRetries(
     private static bool IsOfConnection(Exception fault) =>
         fault is IOException or SocketException or TimeoutException or ProtocolException or ServiceNotConnectedException
             or ServiceNotAuthenticatedException;
+
+    /// <summary>MailKit has no single exception for the answers that it does not expect.</summary>
+    private static bool IsOfParser(Exception fault) =>
+        fault is not (OperationCanceledException or SourceFault or FolderFault or StoreUnavailableException);
+
+    private async Task<T> TryAsync<T>(Func<ImapClient, Task<T>> ask, CancellationToken cancellationToken)
+    {
+        limits.Guard?.BeginRequest();
+        try
+        {
+            var client = await connection.OpenAsync(cancellationToken);
+            return await ask(client);
+        }
+        finally
+        {
+            limits.Guard?.EndRequest();
+        }
+    }
 
     /// <param name="failingSince">The time of the request's first failure, or null if this is the first.</param>
     private bool MayRetry(Exception fault, long? failingSince)
@@ -135,7 +162,7 @@ internal sealed class ImapRetries(
         var text = string.Concat(message.Where(static c => !char.IsControl(c)));
         if (total > limits.WaitMax)
         {
-            throw new SourceFault(text + ResumeHint);
+            throw new SourceFault(text + ResumeHint) { RetryAfter = delay };
         }
 
         limits.Notify?.Invoke(string.Create(

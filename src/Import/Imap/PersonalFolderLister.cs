@@ -22,6 +22,8 @@ internal sealed class PersonalFolderLister(ImapClient client, bool isGmail, Acti
     private readonly List<string> _unreadNames = [];
     private readonly List<SourceFolder> _refusedNamespaces = [];
 
+    public IImapGuard? Guard { get; init; }
+
     private FolderNamespace FirstSpace => _spaces[0];
 
     public async Task<FolderListing> ListAsync(CancellationToken cancellationToken)
@@ -91,6 +93,7 @@ internal sealed class PersonalFolderLister(ImapClient client, bool isGmail, Acti
             _subscribed.UnionWith(subscribed.Select(static folder => folder.FullName));
 
             var folders = await client.GetFoldersAsync(space, subscribedOnly: false, cancellationToken);
+            Guard?.CheckFolders(_found.Count - 1 + folders.Count);
             var earlier = _found.Select(static each => each.Folder).Except(folders);
             if (await AreSameFoldersAsync(ByName(earlier, FirstSpace), ByName(folders, space), cancellationToken))
             {

@@ -6,11 +6,18 @@ using MailCluster.Frontend.Admin;
 
 namespace MailCluster.Import.Passes;
 
-/// <summary>Sends the requests of a pass other than uploads, and repeats them while the node is unavailable.</summary>
+/// <summary>Sends the requests of a pass and, except for uploads, repeats them while the node is down.</summary>
 /// <exception cref="CommandException">Thrown by any method if the node refuses or does not answer.</exception>
-internal sealed class PassClient(AdminClient client, TimeProvider time, string mailbox)
+internal sealed class PassClient(AdminClient client, TimeProvider time, string mailbox) : IImportTarget
 {
     private readonly string _path = $"mailboxes/{AdminClient.Escape(mailbox)}";
+
+    public Task<UploadAnswer> UploadAsync(
+        MultipartContent messages, long octets, CancellationToken cancellationToken) =>
+        client.PostAsync($"{_path}/messages", messages, octets, UploadJson.Default.UploadAnswer, cancellationToken);
+
+    public Task<long> MoveAsync(IReadOnlyList<MovedMessage> moves, CancellationToken cancellationToken) =>
+        ChangeAsync(moves, static part => new(Moves: part), cancellationToken);
 
     public Task<PassFolders> ListFoldersAsync(CancellationToken cancellationToken) => AskAsync(
         () => client.GetAsync($"{_path}/pass/folders", PassJson.Default.PassFolders, cancellationToken),

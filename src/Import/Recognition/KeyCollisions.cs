@@ -12,6 +12,9 @@ internal static class KeyCollisions
     private const string Kind = "other";
     private const int SampleSize = 16;
 
+    public static string OwnKeyOf(string source, SourceMessage message) =>
+        SourceKey.Of(Kind, $"{source}\n{message.Key}");
+
     /// <exception cref="FolderFault">A folder cannot be read.</exception>
     public static async Task ResolveAsync(
         string source, IReadOnlyList<ListedFolder> listed, List<MarkView> marks, CancellationToken cancellationToken)
@@ -22,7 +25,7 @@ internal static class KeyCollisions
             .Where(static key => key.StartsWith(Kind, StringComparison.Ordinal)).ToHashSet();
         foreach (var folder in foreign.Values.Any(static note => note is not null) || keys.Count > 0 ? listed : [])
         {
-            var isResolved = folder.Messages.ToLookup(message => keys.Contains(OwnKeyOf(message)));
+            var isResolved = folder.Messages.ToLookup(message => keys.Contains(OwnKeyOf(source, message)));
             var shared = isResolved[false].Where(message => foreign.GetValueOrDefault(message.Key) is not null);
             var colliding = await FindAsync(folder, [.. shared.Where((message, at) =>
                 at < SampleSize || foreign[message.Key]!.Hint != MessageNote.HintOf(folder.Source, message))]);
@@ -31,11 +34,9 @@ internal static class KeyCollisions
             folder.Messages =
             [
                 .. folder.Messages.Select(message => colliding.Contains(message.Key)
-                    ? message with { Key = OwnKeyOf(message), EarlierKeys = [] } : message),
+                    ? message with { Key = OwnKeyOf(source, message), EarlierKeys = [] } : message),
             ];
         }
-
-        string OwnKeyOf(SourceMessage message) => SourceKey.Of(Kind, $"{source}\n{message.Key}");
 
         // If an identity differs only in its kind, the message is then recognized by its content.
         async Task<HashSet<string>> FindAsync(ListedFolder folder, SourceMessage[] messages) =>

@@ -51,6 +51,24 @@ internal sealed class GuardedHttp(
         Timeout = options.Timeout,
     };
 
+    /// <summary>Opens a TCP connection to an allowed address of the host, for any protocol.</summary>
+    /// <exception cref="UnauthorizedAccessException">The host has no such address.</exception>
+    /// <exception cref="HttpRequestException">No address accepts the connection.</exception>
+    public async ValueTask<Stream> ConnectAsync(
+        string host, int port, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var found = await HostAddresses.FindAsync(dns, routes, host, isNamedByOperator: true, cancellationToken)
+            .ConfigureAwait(false);
+        var allowed = found.InOrder.RemoveAll(address => !IsAllowed(address));
+        if (allowed.IsEmpty)
+        {
+            // One text for both cases, so that a tenant cannot find out which internal names exist.
+            throw new UnauthorizedAccessException("The host name has no public address.");
+        }
+
+        return await AddressDialer.ConnectAsync(allowed, port, timeout, time, cancellationToken).ConfigureAwait(false);
+    }
+
     public CancellationTokenSource StartTimeout() => new(options.Timeout, time);
 
     /// <summary>Describes a failure without quoting the server.</summary>
@@ -85,17 +103,6 @@ internal sealed class GuardedHttp(
                 && !routes.OwnAddresses.Contains(plain)
                 && !options.DeniedNetworks.Concat(Internal).Any(network => network.Contains(plain))));
 
-    private async ValueTask<Stream> ConnectAsync(
-        SocketsHttpConnectionContext context, CancellationToken cancellationToken)
-    {
-        var found = (await HostAddresses.FindAsync(
-            dns, routes, context.DnsEndPoint.Host, isNamedByOperator: true, cancellationToken).ConfigureAwait(false))
-            .InOrder;
-
-        // One text for both cases, so that a tenant cannot find out which internal names exist.
-        return found.RemoveAll(address => !IsAllowed(address)) is { IsEmpty: false } allowed
-            ? await AddressDialer.ConnectAsync(
-                allowed, context.DnsEndPoint.Port, options.Timeout, time, cancellationToken).ConfigureAwait(false)
-            : throw new UnauthorizedAccessException("The host name has no public address.");
-    }
+    private ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken) =>
+        ConnectAsync(context.DnsEndPoint.Host, context.DnsEndPoint.Port, options.Timeout, cancellationToken);
 }

@@ -58,6 +58,13 @@ internal static class ContentFeatures
             Conversion = Conversions.Content,
         },
 
+        new(
+            "import of old mail",
+            OfUser("old_mail_import", "mailbox").Transient("its password must not leave this server"))
+        {
+            Conversion = Conversions.OldMail,
+        },
+
         new("notices of lost messages", OfUser("served_notice", "number").Transient("it names this server's bodies")),
 
         // These rows are erased before the full-text index, so an erasure waits for a running expiry.

@@ -45,6 +45,7 @@ internal static class Features
 
         // These describe remote servers.
         "domain_trouble", "sts_policy", "greylist", "report_count", "report_refusal", "sender_volume",
+        "old_mail_failure",
     ];
 
     public static IEnumerable<DeclaredTable> Tables => All.SelectMany(static feature => feature.Tables);

@@ -134,6 +134,12 @@ internal static class SecretColumns
         AfterDiscard = "No DNS record is published until \"mailcluster name-server set\" has been run again.",
     };
 
+    public static readonly SecretColumn OldMailPassword = new("old_mail_import", "secret", "passwords of imports")
+    {
+        NumberKeys = ["mailbox"],
+        AfterDiscard = "Their users must start the imports of their old mail again.",
+    };
+
     public static readonly IReadOnlyList<SecretColumn> All =
     [
         DkimKey,
@@ -151,5 +157,6 @@ internal static class SecretColumns
         PushKey,
         PushTarget,
         TsigSecret,
+        OldMailPassword,
     ];
 }

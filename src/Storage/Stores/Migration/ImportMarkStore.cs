@@ -68,6 +68,18 @@ internal sealed class ImportMarkStore(ISqlEngine engine, TimeProvider time)
             },
             cancellationToken);
 
+    /// <summary>Returns the notes of those marks that exist, by their keys.</summary>
+    public async Task<Dictionary<string, string?>> FindNotesAsync(
+        MailboxId mailbox, string[] keys, CancellationToken cancellationToken)
+    {
+        var rows = await engine.ReadAsync(
+            session => session.ListAsync(
+                "SELECT source, note FROM import_mark WHERE mailbox = $1 AND source = ANY ($2)",
+                static row => (row.Text(0), row.TextOrNull(1)), mailbox.Value, keys),
+            cancellationToken).ConfigureAwait(false);
+        return rows.ToDictionary();
+    }
+
     /// <summary>Returns those of the messages that exist, without their keywords.</summary>
     public ValueTask<ImmutableArray<PlacedMessage>> FindAsync(
         MailboxId mailbox, long[] numbers, CancellationToken cancellationToken) =>

@@ -49,6 +49,9 @@ internal static class Conversions
 
     public static readonly Conversion Recovery = Deletes("recovery", "Recovery addresses", "recovery_address", "owner");
 
+    public static readonly Conversion OldMail =
+        Deletes("old-mail", "Imports of old mail", "old_mail_import", "mailbox");
+
     public static readonly Conversion Master = new(
         new ConversionRule(new("master", "Master users", "They lose the permission."), Address, "o.is_master <> 0")
         {
