@@ -20,10 +20,15 @@ internal sealed class StoreSweeper
         "DELETE FROM message WHERE (mailbox, number) IN (SELECT mailbox, number FROM message WHERE removed <= $1 "
         + "ORDER BY removed LIMIT $2 FOR UPDATE SKIP LOCKED) RETURNING body, removed";
 
-    private static readonly string DeleteImportMarks =
-        "DELETE FROM import_mark WHERE (mailbox, source) IN "
-        + "(SELECT mailbox, source FROM import_mark i WHERE since <= $1 AND "
-        + $"{MailboxRuleSql.Allows(MailboxAction.Expire, "i.mailbox")} ORDER BY since LIMIT $2 FOR UPDATE SKIP LOCKED)";
+    /// <summary>Behind a door, passes still fetch late mail. Without marks, they would revive deleted mail.</summary>
+    private static readonly string DeleteImportMarks = $"""
+        DELETE FROM import_mark WHERE (mailbox, source) IN (
+            SELECT mailbox, source FROM import_mark i
+            WHERE since <= $1 AND {MailboxRuleSql.Allows(MailboxAction.Expire, "i.mailbox")}
+                AND NOT EXISTS (
+                    SELECT 1 FROM account a JOIN domain_door d ON d.domain = a.domain WHERE a.id = i.mailbox)
+            ORDER BY since LIMIT $2 FOR UPDATE SKIP LOCKED)
+        """;
 
     private readonly List<Job> _jobs = [];
     private readonly SealedBodyStore _bodies;

@@ -1,6 +1,8 @@
 using System.Text;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
+using MailCluster.Storage.Postgres;
+using MailCluster.Storage.Sqlite;
 using Xunit;
 
 namespace MailCluster.Actors.Tests.StoreConformance.Migration;
@@ -9,6 +11,8 @@ namespace MailCluster.Actors.Tests.StoreConformance.Migration;
 public abstract class ImportSuite(IStoreEngine engine) : StoreSuite(engine)
 {
     private const string Foreign = "000000016b0179d1";
+
+    private ISqlEngine Sql => Store is SqliteMailStore one ? one.Engine : ((PostgresMailStore)Store).Engine;
 
     [Fact]
     [Trait("Requirement", "STANXPOP3-C0009")]
@@ -102,6 +106,23 @@ public abstract class ImportSuite(IStoreEngine engine) : StoreSuite(engine)
 
         Assert.Equal(ImportStanding.New, await FindAsync(alice, "a"));
         Assert.Equal(ImportStanding.UniqueIdTaken, await FindAsync(alice, "a", Foreign));
+    }
+
+    [Fact]
+    public async Task Import_marks_do_not_expire_until_the_door_of_their_domain_is_removed()
+    {
+        var alice = await Store.AddUserAsync();
+        await ImportAsync(alice, 1, "a");
+        await Sql.WriteAsync(
+            session => session.RunAsync("INSERT INTO domain_door (domain, door) SELECT id, 1 FROM domain"), Token);
+        Time.Move(TimeSpan.FromDays(91));
+        await Engine.SweepAsync(Store);
+        Assert.Equal(ImportStanding.Imported, await FindAsync(alice, "a"));
+
+        await Sql.WriteAsync(session => session.RunAsync("DELETE FROM domain_door"), Token);
+        await Engine.SweepAsync(Store);
+
+        Assert.Equal(ImportStanding.New, await FindAsync(alice, "a"));
     }
 
     [Fact]
