@@ -89,6 +89,7 @@ internal static class CommandLine
         version.SetAction(_ => terminal.Line(ProgramVersion.Text));
         var admin = new AdminCommands(terminal);
         admin.AddToGroup(MoveCommand.Name, MoveRunCommand.Make);
+        admin.AddToGroup(MoveCommand.Name, MoveSwitchCommand.Make);
         admin.AddToGroup(MoveCommand.Name, MoveVerifyCommand.Make);
         admin.AddToGroup(
             UpgradeCommand.Name,

@@ -16,8 +16,8 @@ namespace MailCluster.Import.Commands;
 /// <summary>The commands "import users" and "import aliases", which import either all rows or none.</summary>
 internal sealed class ImportUsersCommand
 {
-    private const string Csv = "csv";
-    private const string Passwd = "passwd-file";
+    internal const string Csv = "csv";
+    internal const string Passwd = "passwd-file";
     private const int ShownMax = 50;
 
     private readonly Terminal _terminal;

@@ -9,7 +9,7 @@ using static System.FormattableString;
 
 namespace MailCluster.Import.Commands;
 
-/// <summary>The options with which "move run" and "move verify" reach the old server.</summary>
+/// <summary>The options with which the "move" commands reach the old server.</summary>
 internal sealed class MoveSourceOptions
 {
     private const string PasswordVariable = "MAILCLUSTER_IMPORT_PASSWORD";
@@ -82,15 +82,19 @@ internal sealed class MoveSourceOptions
     private readonly Option<bool> _sameSource = ImportOptions.SameSourceOption();
     private readonly Terminal _terminal;
     private readonly ImapAccessOptions _access;
+    private readonly string _sourceUsage;
 
-    public MoveSourceOptions(Terminal terminal, Command command)
+    /// <param name="allowsCluster">If false, the old server cannot be read through its admin API.</param>
+    public MoveSourceOptions(Terminal terminal, Command command, bool allowsCluster = true)
     {
+        Option[] ofCluster = allowsCluster ? [_cluster, _token, _export] : [];
         Array.ForEach<Option>(
             [
-                _maildir, _uidlFormat, _imap, _login, _list, _passwordFile, _pop3From, _sieveFrom, _insecure, _cluster,
-                _token, _export, _parallel, _sameSource,
+                _maildir, _uidlFormat, _imap, _login, _list, _passwordFile, _pop3From, _sieveFrom, _insecure,
+                .. ofCluster, _parallel, _sameSource,
             ],
             command.Add);
+        _sourceUsage = allowsCluster ? "Give one of: --maildir, --imap, --cluster." : "Give --maildir or --imap.";
         (_terminal, _access) = (terminal, new(terminal, command));
     }
 
@@ -124,7 +128,7 @@ internal sealed class MoveSourceOptions
         Option<string?>[] imapOptions = [_list, _passwordFile, _pop3From, _sieveFrom];
         var parallelMax = arguments.GetValue(_cluster) is null ? ParallelMax : ClusterParallelMax;
         var problem = new[] { _maildir, _imap, _cluster }.Count(option => arguments.GetValue(option) is not null) != 1
-                ? "Give one of: --maildir, --imap, --cluster."
+                ? _sourceUsage
             : arguments.GetValue(_imap) is null && (_access.UsesOAuth(arguments)
                 || Array.Exists(imapOptions, option => arguments.GetValue(option) is not null))
                 ? "--list, --password-file, --pop3-from, --sieve-from and OAuth are used only with --imap."

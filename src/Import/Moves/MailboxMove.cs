@@ -8,7 +8,11 @@ namespace MailCluster.Import.Moves;
 /// <param name="Finishes">Makes this the last pass, and opens the mailbox if it equals its source.</param>
 /// <param name="Mirrors">Deletes what was deleted at the source.</param>
 internal sealed record MovePlan(
-    bool Finishes, bool Mirrors, bool AllowsLargeDeletions, bool IsDryRun, bool AcceptsDifferences);
+    bool Finishes, bool Mirrors, bool AllowsLargeDeletions, bool IsDryRun, bool AcceptsDifferences)
+{
+    /// <summary>True if the old server may still deliver from its queue while the last pass lists a folder.</summary>
+    public bool ExpectsDeliveries { get; init; }
+}
 
 /// <summary>Runs the passes of one mailbox, and changes its state around the last one.</summary>
 /// <param name="progress">Is called after each batch of messages.</param>
@@ -54,6 +58,45 @@ internal sealed class MailboxMove(
 
     public static bool IsExpected(Exception fault) => fault is SourceFault or FolderFault or CommandException
         or IOException or UnauthorizedAccessException or InvalidDataException;
+
+    /// <summary>Runs a pass that another one can follow.</summary>
+    public async Task<ImportReport> CopyAsync(CancellationToken cancellationToken)
+    {
+        await PassAsync(isLast: false, cancellationToken);
+        return result.Passes[^1];
+    }
+
+    /// <summary>Runs the last pass and the comparison. Both are repeated if the source has changed meanwhile.</summary>
+    /// <exception cref="SourceFault">The mailbox must not be opened.</exception>
+    public async Task CompleteAsync(CancellationToken cancellationToken)
+    {
+        IReadOnlyList<Difference> before;
+        do
+        {
+            before = result.Verification?.Differences ?? [];
+            await LastPassAsync(cancellationToken);
+        }
+        while (result.LastPasses < LastPassesMax && result.Verification!.Differences.Except(before)
+            .Any(static each => each is { Explanation: null, Item: "message" or "flags" or "UID" or "unique-id" }));
+        if (result.Verification!.Unexplained is > 0 and var count && !plan.AcceptsDifferences)
+        {
+            _ = verification.Cache.Save();
+            throw new SourceFault(
+                FormattableString.Invariant($"The mailbox was not switched. Unexplained differences: {count}. ")
+                + "Correct them, or add --accept-differences.");
+        }
+    }
+
+    public async Task OpenAsync(CancellationToken cancellationToken)
+    {
+        await SetAsync(MoveNames.Finished, cancellationToken);
+        verification.Cache.Delete();
+    }
+
+    /// <exception cref="SourceFault">The user cannot have this state.</exception>
+    public async Task SetAsync(string state, CancellationToken cancellationToken) => result.State =
+        (await MoveCommand.SetAsync(client, state, [Address], false, cancellationToken)).Skipped is [var skipped]
+            ? throw new SourceFault(skipped.Reason) : state;
 
     /// <summary>Closes the old mailbox for the last pass, and opens it again if that pass fails.</summary>
     private async Task SwitchAsync(CancellationToken cancellationToken)
@@ -176,29 +219,26 @@ internal sealed class MailboxMove(
         }
     }
 
-    private async Task FinishAsync(CancellationToken cancellationToken)
+    private async Task LastPassAsync(CancellationToken cancellationToken)
     {
-        IReadOnlyList<Difference> before;
-        do
+        while (true)
         {
-            before = result.Verification?.Differences ?? [];
-            await PassAsync(isLast: true, cancellationToken);
+            try
+            {
+                await PassAsync(isLast: true, cancellationToken);
+                return;
+            }
+            catch (SourceFault) when (plan.ExpectsDeliveries && result.LastPasses < LastPassesMax
+                && result.Passes is [.., { Skipped: [{ Reason: Incomplete }] }])
+            {
+                // The next listing has the message that arrived during this one.
+            }
         }
-        while (result.LastPasses < LastPassesMax && result.Verification!.Differences.Except(before)
-            .Any(static each => each is { Explanation: null, Item: "message" or "flags" or "UID" or "unique-id" }));
-        if (result.Verification!.Unexplained is > 0 and var count && !plan.AcceptsDifferences)
-        {
-            _ = verification.Cache.Save();
-            throw new SourceFault(
-                FormattableString.Invariant($"The mailbox was not switched. Unexplained differences: {count}. ")
-                + "Correct them, or add --accept-differences.");
-        }
-
-        await SetAsync(MoveNames.Finished, cancellationToken);
-        verification.Cache.Delete();
     }
 
-    private async Task SetAsync(string state, CancellationToken cancellationToken) => result.State =
-        (await MoveCommand.SetAsync(client, state, [Address], false, cancellationToken)).Skipped is [var skipped]
-            ? throw new SourceFault(skipped.Reason) : state;
+    private async Task FinishAsync(CancellationToken cancellationToken)
+    {
+        await CompleteAsync(cancellationToken);
+        await OpenAsync(cancellationToken);
+    }
 }

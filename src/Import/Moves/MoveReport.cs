@@ -64,7 +64,7 @@ internal sealed record FolderComparison(string Name, long SourceMessages, long S
     }
 }
 
-/// <summary>The result of "move run" for one mailbox.</summary>
+/// <summary>The result of "move run" or "move switch" for one mailbox.</summary>
 internal sealed record MovedMailbox(string Mailbox)
 {
     public string State { get; set; } = MoveNames.None;
@@ -72,7 +72,7 @@ internal sealed record MovedMailbox(string Mailbox)
     /// <summary>Why the mailbox needs another run, or null.</summary>
     public string? Problem { get; set; }
 
-    /// <summary>How long the mailbox was closed on both clusters. Null unless this run has closed it.</summary>
+    /// <summary>How long the mailbox was closed on both servers. Null unless this run has closed it.</summary>
     public double? ClosedSeconds { get; set; }
 
     public List<ImportReport> Passes { get; } = [];
@@ -81,6 +81,14 @@ internal sealed record MovedMailbox(string Mailbox)
 
     /// <summary>The comparison after the last pass. Null unless this run has come that far.</summary>
     public VerificationReport? Verification { get; set; }
+
+    /// <summary>The passwords and locks that "move switch" has carried, or had to leave as they are.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public List<string>? LoginNotes { get; set; }
+
+    /// <summary>The messages that "move switch" has fetched from the old server after the switch.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? LateMessages { get; set; }
 
     /// <summary>The number of passes that ran while the mailbox was closed.</summary>
     [JsonIgnore]

@@ -5,7 +5,7 @@ using static System.FormattableString;
 
 namespace MailCluster.Import.Moves;
 
-/// <summary>Shows the progress and the report of "move run". Any thread may call it.</summary>
+/// <summary>Shows the progress and the report of a move. Any thread may call it.</summary>
 internal sealed class MoveScreen(Terminal terminal, MovedMailbox[] mailboxes, bool isJson, TimeProvider time)
 {
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(10);
@@ -41,8 +41,24 @@ internal sealed class MoveScreen(Terminal terminal, MovedMailbox[] mailboxes, bo
                 Show(mailbox.Mailbox, verification);
             }
 
+            foreach (var note in mailbox.LoginNotes ?? [])
+            {
+                terminal.Error.WriteLine(Users.SourceFiles.Visible(note));
+            }
+
             Status(mailbox, mailbox.Problem ?? (mailbox.ClosedSeconds is { } seconds
                 ? Invariant($"finished; it was closed for {seconds:0.0} s") : $"its state is {mailbox.State}"));
+        }
+    }
+
+    public void LateMailFetched(MovedMailbox mailbox)
+    {
+        lock (_gate)
+        {
+            if (mailbox.Problem is not null || mailbox.LateMessages > 0)
+            {
+                Status(mailbox, mailbox.Problem ?? Invariant($"late messages fetched: {mailbox.LateMessages:N0}"));
+            }
         }
     }
 

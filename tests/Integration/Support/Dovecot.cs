@@ -86,6 +86,17 @@ internal sealed partial class Dovecot : IDisposable
 
     public IPEndPoint Imap { get; }
 
+    /// <summary>The SHA-256 fingerprint of the certificate that a server with IMAP has.</summary>
+    public string Fingerprint
+    {
+        get
+        {
+            string file = _workplace.File("cert.pem");
+            using X509Certificate2 certificate = X509CertificateLoader.LoadCertificateFromFile(file);
+            return certificate.GetCertHashString(HashAlgorithmName.SHA256);
+        }
+    }
+
     public string Maildir(string user) => Path.Combine(_workplace.File("mail"), user);
 
     /// <summary>

@@ -41,6 +41,9 @@ internal sealed class LoginDecision
     /// <inheritdoc cref="Changes"/>
     public List<string> Differences { get; } = [];
 
+    /// <summary>True if the list has a password, or a lock in its place, that the user does not get.</summary>
+    public bool KeepsOtherPassword { get; private set; }
+
     private void DecidePassword(ImportedUser listed, bool isLocked)
     {
         var isImported = _login.Record.HasFlag(ImportedLogin.Password) && !_login.IsManaged;
@@ -64,6 +67,7 @@ internal sealed class LoginDecision
         if (obstacle is not null)
         {
             Differences.Add($"has {(isLocked ? "a locked" : "another")} password in the file; {obstacle}");
+            KeepsOtherPassword = true;
             return;
         }
 

@@ -15,7 +15,9 @@ internal sealed record LoginList(
     IReadOnlyList<ListedLogin> Users,
     [property: Description("The tenant that must own all domains")] string? Tenant = null,
     [property: Description("Carries the changes of moving users, instead of only naming them")] bool Update = false,
-    bool DryRun = false);
+    bool DryRun = false,
+    [property: Description("The list has only some users, so the moving users that it lacks are not named")]
+    bool Partial = false);
 
 internal sealed record LoginSalt(string Address, byte[] Salt, int Iterations);
 
@@ -23,4 +25,8 @@ internal sealed record LoginReport(
     [property: Description("The changes that were made, or that a dry run would make")] List<ImportNote> Changes,
     [property: Description("The differences that remain")] List<ImportNote> Differences,
     [property: Description("The SCRAM parameters with which a clear-text password must be hashed to compare it")]
-    List<LoginSalt> Salts);
+    List<LoginSalt> Salts)
+{
+    [Description("The addresses whose password here is still not the one in the list")]
+    public List<string> OtherPasswords { get; init; } = [];
+}

@@ -111,7 +111,7 @@ internal sealed class LoginOperations(CallerDirectory lookup, MovingLoginStore s
         Caller caller, DomainRecord domain, LoginList list, Dictionary<string, Row> rows, LoginReport report,
         CancellationToken cancel)
     {
-        if (list.Update)
+        if (list.Update && !list.Partial)
         {
             var moving = await store.ListMovingAsync(domain.Id, ImportOperations.RowsMax, cancel);
             report.Differences.AddRange(moving.Except(rows.Keys).Select(name => new ImportNote(
@@ -131,6 +131,11 @@ internal sealed class LoginOperations(CallerDirectory lookup, MovingLoginStore s
                 {
                     report.Changes.AddRange(decision.Changes.Select(row.Note));
                     report.Differences.AddRange(decision.Differences.Select(row.Note));
+                }
+
+                if (decision.KeepsOtherPassword)
+                {
+                    report.OtherPasswords.Add(row.Listed.Address);
                 }
 
                 if (login.Keys is { } keys && row.Listed.Password is null)
