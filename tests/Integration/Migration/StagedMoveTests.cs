@@ -12,7 +12,7 @@ namespace MailCluster.Integration.Migration;
 [Trait("Tier", "drill")]
 public sealed partial class StagedMoveTests(ITestOutputHelper output) : IDisposable
 {
-    private const string Heading = "Move from Postfix and Dovecot";
+    private const string Heading = "Move without a door";
 
     private static readonly string Ann = Node.User(1);
     private static readonly string Bob = Node.User(2);

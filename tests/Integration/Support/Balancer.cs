@@ -13,7 +13,7 @@ internal sealed class Balancer : IDisposable
     private const int MessageOctetsMin = 1000;
 
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
-    private readonly IPEndPoint[] _nodes;
+    private volatile IPEndPoint[] _nodes;
     private long _octetsLeft = long.MaxValue;
     private volatile Socket? _stalled;
 
@@ -33,6 +33,9 @@ internal sealed class Balancer : IDisposable
     /// connection passes no more data, but stays open until the node or the client closes it.
     /// </summary>
     public void StallAfter(int octets) => Interlocked.Exchange(ref _octetsLeft, octets);
+
+    /// <summary>Passes no new connections to the node, as after a failed health check.</summary>
+    public void Remove(IPEndPoint node) => _nodes = [.. _nodes.Except([node])];
 
     public void Dispose() => _listener.Dispose();
 

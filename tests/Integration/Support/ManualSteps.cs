@@ -20,7 +20,8 @@ internal sealed partial class ManualSteps
     }
 
     /// <summary>Runs the next command, which must begin with these words.</summary>
-    public string Run(Node node, string beginning)
+    /// <param name="more">Further options, which the manual mentions in its text.</param>
+    public string Run(Node node, string beginning, params string[] more)
     {
         string command = _commands.Dequeue();
         Assert.StartsWith($"mailcluster {beginning} ", command, StringComparison.Ordinal);
@@ -28,6 +29,7 @@ internal sealed partial class ManualSteps
         [
             .. Word().Matches(command).Skip(1).Select(word => _examples.Aggregate(
                 word.Value.Trim('\''), (text, pair) => text.Replace(pair.Key, pair.Value, StringComparison.Ordinal))),
+            .. more,
         ]);
     }
 
