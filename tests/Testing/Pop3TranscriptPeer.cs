@@ -56,7 +56,10 @@ public sealed class Pop3TranscriptPeer : ITranscriptPeer
     public void Start(IReadOnlyDictionary<string, string> settings)
     {
         _settings = settings;
-        _session = new Pop3Session(Options(settings), settings.GetValueOrDefault("tls") == "active");
+        _session = new Pop3Session(Options(settings), settings.GetValueOrDefault("tls") == "active")
+        {
+            MayForward = settings.ContainsKey("trusted"),
+        };
         Session.Start(_effects);
         CarryOut();
         if (settings.ContainsKey("login"))

@@ -168,6 +168,7 @@ internal sealed record Pop3Binding(
             connection.BindingFor(Session.Mechanisms))
         {
             Doors = services.Doors.Use.Offer,
+            MayForward = connection.IsTrusted,
         };
         return new Pop3Driver(turns, session, this, services);
     }

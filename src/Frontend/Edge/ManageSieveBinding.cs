@@ -57,6 +57,7 @@ internal sealed record ManageSieveBinding(
                 Session.Mechanisms))
         {
             Doors = services.Doors.Use.Offer,
+            MayForward = connection.IsTrusted,
         };
         return new ManageSieveDriver(turns, session, this, services);
     }

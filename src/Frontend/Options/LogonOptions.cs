@@ -105,10 +105,10 @@ public sealed record LogonOptions(
                 "The maximum delay before a login is checked. The first 5 failures cause no delay. After that, the "
                 + "delay starts at 250 ms and doubles with each failure."),
             TrustedNetworks = reader.Networks("TrustedNetworks", [],
-                "The addresses of webmail servers. The mail listeners' limits on connections and failed logins per IP "
-                + "address do not apply to them. They may name their user's address, by IMAP ID (x-originating-ip), "
-                + "XCLIENT or X-Forwarded-For, and logins are then counted and logged for that address. They may not "
-                + "relay, and every login still needs its password."),
+                "The addresses of webmail servers and login proxies. The mail listeners' limits on connections and "
+                + "failed logins per IP address do not apply to them. They may name their user's address, by IMAP ID "
+                + "(x-originating-ip), XCLIENT (SMTP, POP3 and ManageSieve) or X-Forwarded-For, and logins are then "
+                + "counted and logged for that address. They may not relay, and every login still needs its password."),
         };
         if (options.Realms.Select(entry => entry.Realm.ToUpperInvariant()).Distinct().Count() < options.Realms.Length)
         {

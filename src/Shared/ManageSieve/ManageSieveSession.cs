@@ -1,3 +1,4 @@
+using System.Net;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Doors;
 using MailCluster.Shared.Sasl;
@@ -53,12 +54,24 @@ internal sealed class ManageSieveSession(ManageSieveOptions options, bool isTlsA
     /// <summary>Null unless the host passes some logins on to other servers.</summary>
     public DoorOffer? Doors { get; init; }
 
+    /// <summary>True while a trusted client may use Dovecot's XCLIENT: once, and only before the first login.</summary>
+    public bool MayForward { get; set; }
+
+    /// <summary>The address from XCLIENT, or null.</summary>
+    public IPAddress? ForwardedAddress { get; private set; }
+
     public void Start(List<ManageSieveEffect> effects) => Announce(Doors?.Sign(Banner) ?? Banner, effects);
 
     /// <param name="line">The line without its CRLF.</param>
     public void Line(ReadOnlySpan<byte> line, List<ManageSieveEffect> effects)
     {
         var isFirstLine = !IsInCommand && !IsAuthenticating;
+        if (isFirstLine && MayForward && IsXclient(line))
+        {
+            Forward(line[XclientFields.Verb.Length..], effects);
+            return;
+        }
+
         var literal = _command.AddLine(line);
         if (isFirstLine)
         {
@@ -144,6 +157,27 @@ internal sealed class ManageSieveSession(ManageSieveOptions options, bool isTlsA
         var isKnown = verb is "CAPABILITY" or "NOOP" or "LOGOUT" or "STARTTLS" or "AUTHENTICATE" or "UNAUTHENTICATE"
             || ScriptCommands.Usage.ContainsKey(verb);
         return isKnown ? verb : UnknownName;
+    }
+
+    /// <summary>XCLIENT has more words than any command, and never a literal.</summary>
+    private static bool IsXclient(ReadOnlySpan<byte> line)
+    {
+        var verb = line.IndexOf((byte)' ') is >= 0 and var space ? line[..space] : line;
+        return XclientFields.IsVerb(verb) && line[^1] != '}';
+    }
+
+    private void Forward(ReadOnlySpan<byte> arguments, List<ManageSieveEffect> effects)
+    {
+        CommandName = XclientFields.Verb;
+        if (!XclientFields.TryParse(arguments, out var address))
+        {
+            Refuse(No("The arguments of XCLIENT are not valid"), effects);
+            return;
+        }
+
+        ForwardedAddress = address;
+        MayForward = false;
+        effects.Add(Ok("Updated"));
     }
 
     private bool OffersStartTls => options.OffersStartTls && _channel == SaslChannel.Clear && User is null;
@@ -234,6 +268,11 @@ internal sealed class ManageSieveSession(ManageSieveOptions options, bool isTlsA
     {
         var mechanisms = options.Mechanisms.Where(name => options.AllowsMechanism(name, _channel));
         effects.Add(Capabilities(mechanisms, OffersStartTls, User?.Address, User is null ? Doors : null));
+        if (MayForward)
+        {
+            effects.Add(ManageSieveReplies.Line(Quote(XclientFields.Verb)));
+        }
+
         effects.Add(Ok(text));
     }
 
@@ -305,6 +344,7 @@ internal sealed class ManageSieveSession(ManageSieveOptions options, bool isTlsA
                 break;
             case SaslStep.Succeeded succeeded:
                 _admitting = succeeded.Identity;
+                MayForward = false;
                 effects.Add(new ManageSieveEffect.Admit(succeeded.Identity));
                 break;
             case SaslStep.Failed { Why: SaslFailure.BadCredentials }:

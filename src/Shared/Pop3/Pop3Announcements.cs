@@ -12,7 +12,17 @@ internal sealed class Pop3Announcements(Pop3SessionOptions options)
 
     private readonly Pop3Effect.Reply _greeting = GreetingOf(options.Banner);
 
-    public Pop3Effect.Reply Greet(DoorOffer? doors) => doors is null ? _greeting : GreetingOf(doors.Sign(options.Banner));
+    /// <param name="offersXclient">Dovecot's proxy looks for the offer right after "+OK".</param>
+    public Pop3Effect.Reply Greet(DoorOffer? doors, bool offersXclient)
+    {
+        if (doors is null && !offersXclient)
+        {
+            return _greeting;
+        }
+
+        var banner = doors?.Sign(options.Banner) ?? options.Banner;
+        return GreetingOf(offersXclient ? $"[XCLIENT] {banner}" : banner);
+    }
 
     /// <param name="channel">The connection's TLS state.</param>
     /// <param name="isAuthenticated">Whether the session is in the TRANSACTION state.</param>

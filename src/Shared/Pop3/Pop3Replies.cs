@@ -23,6 +23,7 @@ public static class Pop3Replies
     internal static readonly Pop3Effect.Reply LoggedIn = Good("Maildrop open");
     internal static readonly Pop3Effect.Reply BeginTls = Good("Begin TLS");
     internal static readonly Pop3Effect.Reply Utf8Enabled = Good("UTF8 enabled");
+    internal static readonly Pop3Effect.Reply AddressNoted = Good("Updated");
     internal static readonly Pop3Effect.Reply ListingFollows = Good("Listing follows");
     internal static readonly Pop3Effect.Reply Marked = Good("Marked for deletion");
     internal static readonly Pop3Effect.Reply Unmarked = Good("Marks removed");

@@ -1,3 +1,4 @@
+using System.Net;
 using MailCluster.Shared.Doors;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Shared.Pop3.Commands;
@@ -96,6 +97,12 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
     /// <summary>Null unless the host passes some logins on to other servers.</summary>
     internal DoorOffer? Doors { get; init; }
 
+    /// <summary>True while a trusted client may use XCLIENT, which it can do once.</summary>
+    internal bool MayForward { get; set; }
+
+    /// <summary>The address from XCLIENT, or null.</summary>
+    internal IPAddress? ForwardedAddress { get; set; }
+
     internal Pop3Maildrop Maildrop => _maildrop ?? throw new InvalidOperationException("No maildrop is open.");
 
     /// <summary>Whether closing the connection would break off a command or undo a DELE.</summary>
@@ -121,7 +128,7 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
     private Pop3Effect.Reply Numbers => field ??= new(Pop3Reply.ForNumbers());
 
     /// <summary>Sends the greeting (RFC 1939 §4).</summary>
-    public void Start(List<Pop3Effect> effects) => effects.Add(options.Announcements.Greet(Doors));
+    public void Start(List<Pop3Effect> effects) => effects.Add(options.Announcements.Greet(Doors, MayForward));
 
     /// <param name="line">The line without its CRLF. With it, the line must fit in <see cref="LineOctetsMax"/>.</param>
     public void Line(ReadOnlySpan<byte> line, List<Pop3Effect> effects)
@@ -370,7 +377,7 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
         var end = line.IndexOfAny((byte)' ', (byte)'\t');
         var keyword = end < 0 ? line : line[..end];
         var arguments = new Pop3Arguments(line[keyword.Length..]);
-        var row = Pop3CommandTable.Find(keyword);
+        var row = Pop3CommandTable.Find(keyword) ?? Xclient.Find(this, keyword);
         CommandName = row?.Verb ?? Pop3CommandTable.UnknownName;
         if (row is null)
         {

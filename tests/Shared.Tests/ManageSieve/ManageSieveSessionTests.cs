@@ -48,6 +48,33 @@ public sealed class ManageSieveSessionTests
     }
 
     [Fact]
+    public void A_trusted_client_names_its_users_address_once_with_xclient()
+    {
+        var client = new ManageSieveClient { Session = { MayForward = true } };
+
+        Assert.EndsWith($"\"XCLIENT\"\r\n{Done}", client.Send("CAPABILITY\r\n"), StringComparison.Ordinal);
+        Assert.Equal("NO \"The arguments of XCLIENT are not valid\"\r\n", client.Send("XCLIENT ADDR=far.test\r\n"));
+        Assert.Equal("NO \"Unknown command\"\r\n", client.Send("XCLIENT {6+}\r\nNOOP\r\n\r\n"));
+        Assert.Equal("OK \"Updated\"\r\n", client.Send("XCLIENT ADDR=192.0.2.7 PORT=50000 SESSION=c2U= TTL=4\r\n"));
+        Assert.Equal("NO \"Unknown command\"\r\n", client.Send("XCLIENT ADDR=192.0.2.8\r\n"));
+        Assert.Equal("192.0.2.7", client.Session.ForwardedAddress?.ToString());
+    }
+
+    [Theory]
+    [InlineData(false, "")]
+    [InlineData(true, ManageSieveClient.Login)]
+    [InlineData(true, ManageSieveClient.Login + "UNAUTHENTICATE\r\n")]
+    public void Xclient_does_not_exist_for_other_clients_or_after_a_login(bool isTrusted, string before)
+    {
+        var client = new ManageSieveClient { Session = { MayForward = isTrusted } };
+        client.Send(before);
+
+        Assert.DoesNotContain("XCLIENT", client.Send("CAPABILITY\r\n"), StringComparison.Ordinal);
+        Assert.Equal("NO \"Unknown command\"\r\n", client.Send("XCLIENT ADDR=192.0.2.7\r\n"));
+        Assert.Null(client.Session.ForwardedAddress);
+    }
+
+    [Fact]
     public void Unauthenticate_ends_the_access_and_allows_a_new_login()
     {
         Assert.Contains("\"OWNER\" \"ann\"\r\n", _client.Send("CAPABILITY\r\n"), StringComparison.Ordinal);

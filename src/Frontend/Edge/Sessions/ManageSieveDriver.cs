@@ -103,6 +103,7 @@ internal sealed class ManageSieveDriver(
                 turns.Receive(literal, () => session.Literal(literal.Octets));
                 break;
             case ManageSieveEffect.Authenticate ask:
+                turns.Connection.Forward(session.ForwardedAddress);
                 _login.Ask(ask.Question, answer =>
                 {
                     session.Authenticated(answer, _effects.List);
@@ -162,7 +163,7 @@ internal sealed class ManageSieveDriver(
         var scripts = services.Sieve.Scripts;
         var never = CancellationToken.None;
         using var audit = ScriptAudit.Begin(
-            request, session.User!, EdgeText.Of(turns.Connection.Remote.Address), "ManageSieve");
+            request, session.User!, EdgeText.Of(turns.Connection.LoginAddress), "ManageSieve");
         try
         {
             return request switch

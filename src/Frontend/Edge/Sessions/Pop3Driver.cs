@@ -200,6 +200,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
         // The metrics count logins by SASL mechanism. PASS has none, so it is counted under its own name.
         var command = session.CommandName == "PASS" ? "PASS" : null;
         _login.IsUtf8 = session.IsUtf8;
+        turns.Connection.Forward(session.ForwardedAddress);
         _login.Ask(ask.Question, answer => Answer(new Pop3Answer.Sasl(answer)), command);
     }
 
@@ -356,7 +357,7 @@ internal sealed class Pop3Driver(ISessionTurns turns, Pop3Session session, Pop3B
 
     private void Trace(TraceKind kind, MessageEntry entry)
     {
-        _source ??= EdgeText.Of(turns.Connection.Remote.Address);
+        _source ??= EdgeText.Of(turns.Connection.LoginAddress);
         var user = session.Identity?.Address ?? "";
         services.Trace.Add(
             new TraceEvent(default, kind, entry.Body, _snapshot!.Mailbox, entry.Octets, _source, User: user));

@@ -1,5 +1,6 @@
 using System.Buffers;
 using MailCluster.Shared.Pop3;
+using MailCluster.Shared.Wire;
 
 namespace MailCluster.Shared.Diagnosis.ProtocolLogging;
 
@@ -14,7 +15,8 @@ internal sealed class Pop3Redactor : LineRedactor
     public override string Command(ReadOnlySpan<byte> line)
     {
         var arguments = line;
-        var verb = Pop3CommandTable.Find(TranscriptText.TakeWord(ref arguments))?.Verb;
+        var keyword = TranscriptText.TakeWord(ref arguments);
+        var verb = XclientFields.IsVerb(keyword) ? XclientFields.Verb : Pop3CommandTable.Find(keyword)?.Verb;
         var isNumeric = !arguments.ContainsAnyExcept(Numbers);
         return verb switch
         {
