@@ -17,6 +17,7 @@ using MailCluster.Admin.Accounts.FormerUsers;
 using MailCluster.Admin.Accounts.Forwarding;
 using MailCluster.Admin.Accounts.Languages;
 using MailCluster.Admin.Accounts.Ldap;
+using MailCluster.Admin.Accounts.LoginNames;
 using MailCluster.Admin.Accounts.Names;
 using MailCluster.Admin.Accounts.Onboarding;
 using MailCluster.Admin.Accounts.Provisioning;
@@ -139,6 +140,8 @@ internal static class AdminFeatures
                 typeof(InvitationStore), typeof(CustomerStore), typeof(UserStore)], OnboardingEndpoints.Map,
             () => OnboardingJson.Default, OnboardingCommands.AddTo),
         new([typeof(NameOperations)], NameEndpoints.Map, () => NameJson.Default, NameCommand.AddTo),
+        new([typeof(LoginNameOperations), typeof(LoginNameImports), typeof(HiddenLogins)], LoginNameEndpoints.Map,
+            () => LoginNameJson.Default, LoginNameCommand.AddTo),
         new([typeof(LanguageOperations), typeof(LanguageStore)], LanguageEndpoints.Map,
             () => LanguageJson.Default, LanguageCommands.AddTo),
         new([typeof(DkimOperations), typeof(DkimKeyring), typeof(DkimRotationStore),

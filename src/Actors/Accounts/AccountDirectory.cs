@@ -1,4 +1,5 @@
 using System.Net;
+using MailCluster.Actors.Limits;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Storage;
 using MailCluster.Shared;
@@ -25,6 +26,7 @@ public sealed class AccountDirectory : IDisposable
     private readonly AccountOptions _options;
     private readonly AccountMetrics _metrics;
     private readonly DirectoryCache _cache;
+    private readonly LoginResolver _logins;
     private readonly ProfileCache[] _ownCaches = [];
 
     public AccountDirectory(IDirectoryStore store, AccountOptions options, TimeProvider time, AccountMetrics metrics)
@@ -34,6 +36,7 @@ public sealed class AccountDirectory : IDisposable
         _metrics = metrics;
         _ownCaches = [NewCache(options.NameCacheEntries), NewCache(options.DomainCacheEntries)];
         _cache = new(store, null, _ownCaches[0], _ownCaches[1], metrics);
+        _logins = new(_cache, null, options);
         store.Noticed += OnNoticed;
 
         ProfileCache NewCache(int entries) => new(entries * ProfileCache.BytesPerAccount, options.NameLifetime, time);
@@ -41,12 +44,14 @@ public sealed class AccountDirectory : IDisposable
 
     /// <summary>Uses the node's cache instead of its own.</summary>
     internal AccountDirectory(
-        IDirectoryStore store, INameLookup? sets, AccountOptions options, ProfileCache cache, AccountMetrics metrics)
+        IDirectoryStore store, INameLookup? sets, AccountOptions options, ProfileCache cache, AccountMetrics metrics,
+        ILoginNameStore? loginNames = null)
     {
         _store = store;
         _options = options;
         _metrics = metrics;
         _cache = new(store, sets, cache, cache, metrics);
+        _logins = new(_cache, loginNames is null ? null : new(loginNames, cache), options);
     }
 
     /// <summary>If null, all mail for hosted domains is local.</summary>
@@ -136,34 +141,42 @@ public sealed class AccountDirectory : IDisposable
         && await _cache.FindNameAsync(name, CancellationToken.None) is { Account: null, Alias: null };
 
     /// <summary>
-    /// Finds the account for a login name. The name must be a full address; a bare local part works only if exactly one
-    /// domain is hosted, because it is unambiguous then. Aliases and tagged addresses cannot log in. A suspended user
-    /// is returned, and the caller must refuse the login.
+    /// Finds the account for a full address, for a login name that the host has given to a user, or for a local part in
+    /// the default domain or the only hosted one. Aliases and tagged addresses cannot log in. A suspended user is
+    /// returned, and the caller must refuse the login.
     /// </summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public ValueTask<AccountRecord?> FindLoginAsync(string user, CancellationToken cancellationToken) =>
         FindLoginAsync(user, NameUse.Directory, cancellationToken);
 
     /// <inheritdoc cref="FindLoginAsync(string, CancellationToken)"/>
-    internal async ValueTask<AccountRecord?> FindLoginAsync(string user, NameUse use, CancellationToken stop)
+    internal ValueTask<AccountRecord?> FindLoginAsync(string user, NameUse use, CancellationToken stop) =>
+        _logins.FindAsync(user, use, stop);
+
+    /// <inheritdoc cref="LoginResolver.AddressOfAsync"/>
+    internal ValueTask<string> AddressOfLoginAsync(string user, CancellationToken stop) =>
+        _logins.AddressOfAsync(user, stop);
+
+    /// <inheritdoc cref="LoginResolver.FindDefaultDomainAsync"/>
+    internal ValueTask<string?> FindDefaultDomainAsync(CancellationToken stop) => _logins.FindDefaultDomainAsync(stop);
+
+    /// <inheritdoc cref="LoginResolver.CanonicalNameOfAsync"/>
+    internal ValueTask<string> CanonicalLoginAsync(string user, CancellationToken stop) =>
+        _logins.CanonicalNameOfAsync(user, stop);
+
+    /// <summary>Returns the key under which failed logins count. All names of a user have the same one.</summary>
+    internal async ValueTask<LogonName> LimitKeyOfAsync(string user)
     {
-        if (!user.Contains('@') && await _cache.FirstDomainsAsync(stop) is [var only])
+        try
         {
-            user = $"{user}@{only.Name}";
+            return LogonName.Of(await CanonicalLoginAsync(user, CancellationToken.None));
         }
-
-        if (!AddressName.TryParse(user, out var name))
+        catch (StoreUnavailableException)
         {
-            return null;
+            // The check of the password needs the same reads, and reports the outage.
+            return LogonName.Of(user);
         }
-
-        var read = await _cache.PrefetchAsync(name, use, stop);
-        return await _cache.FindDomainAsync(name.Domain, read, stop) is null
-            ? null : (await _cache.FindNameAsync(name, read, stop)).Account;
     }
-
-    internal async ValueTask<string?> QualifyAsync(string user, CancellationToken stop) =>
-        !user.Contains('@') && await _cache.FirstDomainsAsync(stop) is [var only] ? $"{user}@{only.Name}" : user;
 
     /// <summary>Caches these addresses with one round trip, before they are resolved one by one.</summary>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>

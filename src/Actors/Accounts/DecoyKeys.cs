@@ -31,5 +31,9 @@ internal sealed class DecoyKeys(int iterations, ImmutableArray<byte> secret)
             [.. Part(2, name)]);
     }
 
+    /// <summary>Returns a choice that is always the same for a name, and that a client cannot predict.</summary>
+    public bool SecretBitOf(string user) =>
+        (Part(3, Encoding.UTF8.GetBytes(DomainName.FoldAddress(user)))[0] & 1) == 1;
+
     private byte[] Part(byte part, byte[] name) => HMACSHA256.HashData(_secret, (byte[])[part, .. name]);
 }

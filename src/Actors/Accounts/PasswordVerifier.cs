@@ -145,7 +145,7 @@ public sealed class PasswordVerifier : IDisposable
         try
         {
             var account = RequireCheckable(await FindAsync(question.User, cancellationToken));
-            var keys = ScramKeysOf(account, question.User);
+            var keys = ScramKeysOf(account, await _directory.CanonicalLoginAsync(question.User, cancellationToken));
             var identity = MayUseScram(account) ? Identity(account!) : null;
             return new SaslAnswer.Keys(keys, identity) { AppPasswords = account?.AppPasswords ?? [] };
         }

@@ -10,7 +10,7 @@ namespace MailCluster.Actors.Diagnosis;
 
 /// <summary>
 /// Records the failed logins of all protocols in the trace and the log. People type passwords into the name field, so
-/// a name is recorded only if its domain is hosted.
+/// a name is recorded only if its domain is hosted, or if it is a user's.
 /// </summary>
 internal sealed class FailedLogins(MailTrace trace, AccountDirectory directory, TimeProvider time, ILoggerFactory log)
 {
@@ -42,7 +42,7 @@ internal sealed class FailedLogins(MailTrace trace, AccountDirectory directory, 
 
     private async Task AddAsync(string protocol, string client, string name, string reason)
     {
-        var user = await IsHostedAsync(name) ? name : "";
+        var user = await FindUserAsync(name);
         trace.Add(new(default, TraceKind.LoginFailed, Source: client, User: user, Reason: $"{protocol}: {reason}"));
         if (TryCountLine(client))
         {
@@ -50,18 +50,28 @@ internal sealed class FailedLogins(MailTrace trace, AccountDirectory directory, 
         }
     }
 
-    private async ValueTask<bool> IsHostedAsync(string name)
+    /// <summary>Returns the name to record, or an empty string. For a login name, it is the user's address.</summary>
+    private async ValueTask<string> FindUserAsync(string name)
     {
-        var at = name.LastIndexOf('@');
         try
         {
-            return Interlocked.Increment(ref _lookups) <= LookupsMax && at > 0
-                && name.Length <= TraceEvent.TextLengthMax && !name.Any(char.IsControl)
-                && await directory.IsOursAsync(name[(at + 1)..], CancellationToken.None);
+            if (Interlocked.Increment(ref _lookups) > LookupsMax || name.Length is 0 or > TraceEvent.TextLengthMax
+                || name.Any(char.IsControl))
+            {
+                return "";
+            }
+
+            var at = name.LastIndexOf('@');
+            if (at < 0)
+            {
+                return (await directory.FindLoginAsync(name, NameUse.Login, CancellationToken.None))?.Address ?? "";
+            }
+
+            return at > 0 && await directory.IsOursAsync(name[(at + 1)..], CancellationToken.None) ? name : "";
         }
         catch (StoreUnavailableException)
         {
-            return false;
+            return "";
         }
         finally
         {

@@ -95,9 +95,9 @@ internal sealed class ChangeLog
             _young[changed] = _version;
         }
 
-        if (notice.Kind == NoticeKind.Account)
+        if (notice.Kind == NoticeKind.Account && changed != Dependency.Any(NoticeKind.Account))
         {
-            // Nothing inherits from an account, so no dependency names one of its topics.
+            // Nothing inherits from a single account, so no dependency names one of its topics.
             return;
         }
 

@@ -11,6 +11,7 @@ using MailCluster.Cluster;
 using MailCluster.Frontend.Options;
 using MailCluster.Storage.Lookups;
 using MailCluster.Storage.Stores;
+using MailCluster.Storage.Stores.Accounts;
 using MailCluster.Storage.Stores.Domains;
 
 namespace MailCluster.Frontend.Wiring;
@@ -34,7 +35,7 @@ internal static class AccountServices
                 .PasswordLifetime,
         });
         services.AddProfiles(options.Accounts.CacheSize);
-        services.AddSingleton<DomainRouter>().AddSingleton<RoutingStore>();
+        services.AddSingleton<DomainRouter>().AddSingleton<RoutingStore>().AddSingleton<LoginNameStore>();
         services.AddSingleton<AccountMetrics>().AddSingleton(Directory);
         services.AddDirectories(options.Directories);
         services.AddSingleton<AppPasswordUses>().AddSingleton<UsersWithoutKeys>();
@@ -53,7 +54,7 @@ internal static class AccountServices
     private static AccountDirectory Directory(IServiceProvider node) => new(
         node.GetRequiredService<IDirectoryStore>(), Lookup(node),
         node.GetRequiredService<AccountOptions>(), node.GetRequiredService<ProfileCache>(),
-        node.GetRequiredService<AccountMetrics>())
+        node.GetRequiredService<AccountMetrics>(), node.GetRequiredService<LoginNameStore>())
     {
         Router = node.GetRequiredService<DomainRouter>(),
     };

@@ -71,6 +71,12 @@ internal sealed class ImportUsersCommand
             + "A recovery address can reset its user's password, so check the column first",
     };
 
+    private readonly Option<bool> _loginNames = new(LoginNameColumns.Option)
+    {
+        Description = "Keeps names without a domain, such as web12p3, as login names: those of a passwd-file, or of "
+            + "the column \"login name\", \"login\" or \"username\". Only the host can use it",
+    };
+
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Checks the files but writes nothing" };
 
     private readonly Option<bool> _json = new("--json") { Description = "Prints the result as one JSON object" };
@@ -85,7 +91,7 @@ internal sealed class ImportUsersCommand
             "users", "Imports users with their existing passwords, and aliases; imports nothing if any line is invalid")
         {
             made._path, made._format, made._aliases, made._domain, made._scheme, made._tenant, made._skip,
-            made._update, made._otherNames, made._dryRun, made._json,
+            made._update, made._otherNames, made._loginNames, made._dryRun, made._json,
         };
         made._access.AddTo(command);
         made._target.AddTo(command);
@@ -120,6 +126,7 @@ internal sealed class ImportUsersCommand
         {
             PasswordScheme = arguments.GetValue(_scheme)?.Trim('{', '}').ToUpperInvariant(),
             ReadsOtherNames = arguments.GetValue(_otherNames),
+            LoginNames = arguments.GetValue(_loginNames) ? [] : null,
         };
         ReadInto(list, files, arguments.GetValue(_format));
         return SendAsync(arguments, files, list, cancellationToken);
@@ -154,11 +161,23 @@ internal sealed class ImportUsersCommand
         }
 
         await CheckPlanColumnAsync(client, list, cancellationToken);
+        var names = await LoginNameSender.SendAsync(client, list, isDryRun: true, cancellationToken);
+        Refuse(files, names?.Faults ?? []);
         var users = WithKeys(list.Users, clear, _target.ScramIterations(arguments), cancellationToken);
         var isDryRun = arguments.GetValue(_dryRun);
         var import = new NewImport(
             users, list.Aliases, arguments.GetValue(_tenant), arguments.GetValue(_skip), isDryRun);
         var result = await ImportAsync(client, list, import, arguments.GetValue(_update), cancellationToken);
+        if (names is not null && result.Faults.Count == 0)
+        {
+            if (!isDryRun)
+            {
+                names = await LoginNameSender.SendAsync(client, list, isDryRun: false, cancellationToken);
+            }
+
+            result = result with { LoginNames = names!.Added, Warnings = [.. result.Warnings, .. names.Warnings] };
+        }
+
         if (result.CreatedTenant is { } created)
         {
             await NewTenantWarning.WriteAsync(_terminal, client, created, isDryRun, cancellationToken);
@@ -189,6 +208,8 @@ internal sealed class ImportUsersCommand
         {
             await _access.WriteAsync(arguments, _terminal, client, result.WithoutPassword ?? [], cancellationToken);
         }
+
+        Refuse(files, names?.Faults ?? [], "The users were imported. Add their login names with --skip-existing.");
     }
 
     private static async Task CheckPlanColumnAsync(AdminClient client, UserList list, CancellationToken cancel)
@@ -350,6 +371,11 @@ internal sealed class ImportUsersCommand
             $"{Number(result.Users)} users, {Number(result.Aliases)} aliases and {Number(result.Domains)} new domains "
             + (isDryRun ? "would be imported; nothing was written." : "were imported.")
             + (result.Kept > 0 ? $" {Number(result.Kept)} were there already." : ""));
+        if (result.LoginNames is { } names)
+        {
+            _terminal.Line($"{Number(names)} login names {(isDryRun ? "would be" : "were")} added.");
+        }
+
         if (result.Updates is { } updates)
         {
             _terminal.Line($"{Number(updates.Count)} changes of logins {(isDryRun ? "would be" : "were")} carried.");

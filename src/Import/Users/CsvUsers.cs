@@ -62,6 +62,11 @@ internal static class CsvUsers
             _ = columns.Use(names);
         }
 
+        if (list.LoginNames is not null)
+        {
+            _ = columns.Use(LoginNameColumns.Names);
+        }
+
         var usersBefore = list.Users.Count;
         var rows = table.ReadRows(list);
         foreach (var (line, cells) in rows)

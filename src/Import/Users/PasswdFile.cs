@@ -55,22 +55,36 @@ internal static partial class PasswdFile
                 list.Warn(number, $"allow_nets of {name} is not imported: the user may log in from any address");
             }
 
-            foreach (var extra in ExtraNames(fields).Where(extra => named.Add(extra.ToUpperInvariant())))
+            var isLoginName = list.LoginNames is not null && !name.Contains('@');
+            var mailbox = isLoginName ? MailboxField(fields) : null;
+            var ignored = ExtraNames(fields).Where(extra => mailbox is null || extra is not ("user" or "userdb_user"));
+            foreach (var extra in ignored.Where(extra => named.Add(extra.ToUpperInvariant())))
             {
                 list.Warn(number, $"the field {extra} is not imported, here or in later lines");
             }
 
             list.AddUser(
-                number, name, password, extras.Overlaps(["NOLOGIN", "FAIL"]) || HasExpired(fields, now),
+                number, mailbox ?? name, password, extras.Overlaps(["NOLOGIN", "FAIL"]) || HasExpired(fields, now),
                 fullName: FullName(fields));
+            if (isLoginName)
+            {
+                list.AddLoginName(number, name);
+            }
         }
     }
 
     /// <summary>Extra fields come eighth, where a shadow file has numbers. Values may have colons.</summary>
-    private static IEnumerable<string> ExtraNames(string[] fields) =>
-        string.Join(':', fields.Skip(7)).Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)
-            .Select(static extra => extra.Split('=')[0].Trim(':'))
-            .Where(static extra => extra.Length > 0 && char.IsAsciiLetter(extra[0]));
+    private static string[] Extras(string[] fields) =>
+        string.Join(':', fields.Skip(7)).Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
+
+    private static IEnumerable<string> ExtraNames(string[] fields) => Extras(fields)
+        .Select(static extra => extra.Split('=')[0].Trim(':'))
+        .Where(static extra => extra.Length > 0 && char.IsAsciiLetter(extra[0]));
+
+    /// <summary>Dovecot's field "user" gives a login another mailbox name. A value with "%" is a template.</summary>
+    private static string? MailboxField(string[] fields) => Extras(fields)
+        .Select(static extra => extra.TrimStart(':').Split('=', 2))
+        .LastOrDefault(static pair => pair is ["user" or "userdb_user", [_, ..] value] && !value.Contains('%'))?[1];
 
     /// <summary>The name is the first part of the gecos field. In a shadow file, that field is a number.</summary>
     private static string? FullName(string[] fields) =>

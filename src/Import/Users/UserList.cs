@@ -1,4 +1,5 @@
 using System.Globalization;
+using MailCluster.Admin.Accounts.LoginNames;
 using MailCluster.Frontend.Admin;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Text;
@@ -18,6 +19,9 @@ internal sealed class UserList(string? defaultDomain)
     public List<ImportedUserRow> Users { get; } = [];
 
     public List<ImportedAliasRow> Aliases { get; } = [];
+
+    /// <summary>Null unless the names without a domain become login names.</summary>
+    public List<ImportedLoginName>? LoginNames { get; init; }
 
     public List<ImportNote> Faults { get; } = [];
 
@@ -64,6 +68,15 @@ internal sealed class UserList(string? defaultDomain)
             };
             Users.Add(complete?.Invoke(row) ?? row);
             _userLines.TryAdd(DomainName.FoldAddress(address), line);
+        }
+    }
+
+    /// <summary>Gives a login name to the user in this line, who must have been added last.</summary>
+    public void AddLoginName(int line, string name)
+    {
+        if (Users is [.., var user] && user.Line == LineOffset + line)
+        {
+            LoginNames?.Add(new(name, user.Address, user.Line));
         }
     }
 

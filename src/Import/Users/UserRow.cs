@@ -45,6 +45,7 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
                 Language = First(UserColumns.Language),
                 Recovery = First(SettingColumns.RecoveryOf(list)),
             });
+            AddLoginNames();
             if (!HasStatus())
             {
                 list.WithoutStatus.Add(list.LineOffset + line);
@@ -66,6 +67,14 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
         }
 
         list.Tenant = null;
+    }
+
+    private void AddLoginNames()
+    {
+        foreach (var name in Filled(LoginNameColumns.Names).Select(Value).SelectMany(LoginNameColumns.Read))
+        {
+            list.AddLoginName(line, name);
+        }
     }
 
     private string Value(int column) => SpreadsheetText.Unescape(cells[column].Text.Trim());

@@ -284,7 +284,7 @@ internal sealed class HttpLogins(
     /// <summary>Applies the limits on failed logins. Waits for any delay that earlier failures have caused.</summary>
     private async ValueTask<LogonVerdict> JudgeAsync(HttpContext http, string? name)
     {
-        LogonName? key = name is null ? null : LogonName.Of(name);
+        var key = await KeyOfAsync(name);
         var verdict = await limits.Logons.JudgeAsync(key, SourceOf(http));
         if (verdict.Delay > TimeSpan.Zero)
         {
@@ -306,6 +306,16 @@ internal sealed class HttpLogins(
         }
 
         return verdict;
+    }
+
+    private async ValueTask<LogonName?> KeyOfAsync(string? name)
+    {
+        if (name is null)
+        {
+            return null;
+        }
+
+        return await directory.LimitKeyOfAsync(name);
     }
 
     /// <summary>Turns the answer of a check into the result, and records it in metrics, limits and the trace.</summary>
@@ -342,7 +352,7 @@ internal sealed class HttpLogins(
         if (user is not null)
         {
             service.CountLogin(scheme, "accepted");
-            limits.Logons.Succeeded(LogonName.Of(name!), SourceOf(http));
+            limits.Logons.Succeeded(await directory.LimitKeyOfAsync(name!), SourceOf(http));
             uses.Note(user);
             recent.Add(user.Account, service.Protocol, ClientOf(http));
             return user;
@@ -351,7 +361,7 @@ internal sealed class HttpLogins(
         service.CountLogin(scheme, "refused");
         if (answer is not SaslAnswer.Account { IsExpired: true })
         {
-            limits.Logons.Failed(name is null ? null : LogonName.Of(name), SourceOf(http), verdict.IsKnown);
+            limits.Logons.Failed(await KeyOfAsync(name), SourceOf(http), verdict.IsKnown);
         }
 
         Trace(http, name, await ExplainAsync(name, answer));

@@ -135,6 +135,9 @@ public sealed record SaslIdentity(AccountId Account, TenantId Tenant, string Add
     /// <summary>The other mailbox that the login opens, or null. All other members describe the person.</summary>
     internal Delegation? Delegation { get; init; }
 
+    /// <summary>The name for the mailbox that the driver has admitted, such as the user's own login name.</summary>
+    internal string? MailboxName { get; init; }
+
     /// <summary>The mailbox that the login opens.</summary>
     internal MailboxId Mailbox => (Delegation?.Account ?? Account).Mailbox;
 

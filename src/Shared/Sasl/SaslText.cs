@@ -37,6 +37,7 @@ internal static class SaslText
     /// </summary>
     public static bool MayActAs(string authorizationIdentity, string user, SaslIdentity identity) =>
         authorizationIdentity.Length == 0 || identity.Delegation is not null
+        || authorizationIdentity == identity.MailboxName
         || string.Equals(authorizationIdentity, user, StringComparison.OrdinalIgnoreCase)
         || DomainName.FoldAddress(authorizationIdentity) == DomainName.FoldAddress(identity.Address);
 }

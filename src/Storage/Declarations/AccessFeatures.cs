@@ -1,5 +1,7 @@
+using MailCluster.Shared.Accounts;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Accounts;
 using MailCluster.Storage.Stores.Accounts.References;
 using static MailCluster.Storage.Declarations.DeclaredColumn;
 using static MailCluster.Storage.Declarations.DeclaredTable;
@@ -36,6 +38,17 @@ internal static class AccessFeatures
             OwnRow(OwnerKind.User, Authority.Tenant, NotCopied("added_at", "it describes the account on this server")))
         {
             Conversion = Conversions.OfMailbox,
+        },
+
+        // The names are common to all tenants, so only the host can give them.
+        new(
+            "login name",
+            OfUser("login_name", "name", owner: "account").Copied(
+                Authority.Trusted, Text("name", LoginNameText.LengthMax).Key())
+                with { RowsMax = LoginNameText.PerUserMax, FindObstacle = LoginNameStore.FindObstacleAsync })
+        {
+            Conversion = Conversion.Unaffected("a name gives no access without the credentials"),
+            References = [DomainReferences.DefaultForLogins],
         },
         new(
             "former users",
@@ -199,7 +212,7 @@ internal static class AccessFeatures
     ];
 
     private static DeclaredColumn Switches(string name) =>
-        Number(name, 0, (long)Shared.Accounts.UserSwitches.All).Or(0);
+        Number(name, 0, (long)UserSwitches.All).Or(0);
 
     private static DeclaredColumn[] ScramKeys() =>
     [

@@ -1,4 +1,5 @@
 using MailCluster.Storage.Stores.Domains;
+using MailCluster.Storage.Upgrades;
 
 namespace MailCluster.Storage.Declarations;
 
@@ -21,7 +22,6 @@ internal static class DomainSettingRules
             return await PolicyFeatures.FindMissingPoolAsync(session, row).ConfigureAwait(false);
         }
 
-        var pending = await session.NumberAsync("SELECT count(*) FROM schema_pending").ConfigureAwait(false);
-        return pending > 0 ? "the previous version would ignore it, so finish the upgrade and repeat the import" : null;
+        return await UpgradeStore.FindImportObstacleAsync(session).ConfigureAwait(false);
     }
 }

@@ -58,6 +58,13 @@ internal sealed class UpgradeStore(ISqlEngine engine, bool isSqlite)
         return required > Release.Previous.SchemaOf(isSqlite);
     }
 
+    /// <summary>Returns why an import cannot add a setting that the previous version lacks, or null.</summary>
+    public static async ValueTask<string?> FindImportObstacleAsync(ISqlSession session)
+    {
+        var pending = await session.NumberAsync("SELECT count(*) FROM schema_pending").ConfigureAwait(false);
+        return pending > 0 ? "the previous version would ignore it, so finish the upgrade and repeat the import" : null;
+    }
+
     public ValueTask<UpgradeState> ReadAsync(CancellationToken cancellationToken) =>
         engine.ReadAsync(ReadAsync, cancellationToken);
 

@@ -1,3 +1,4 @@
+using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Limits;
 using MailCluster.Admin.Operations;
@@ -12,7 +13,8 @@ namespace MailCluster.Web.Sessions;
 /// typed into the console (decision 10).
 /// </summary>
 internal sealed class LoginAttempts(
-    SourceLimits limits, AdministratorStore administrators, FailedLogins failedLogins, TimeProvider time)
+    SourceLimits limits, AdministratorStore administrators, AccountDirectory directory, FailedLogins failedLogins,
+    TimeProvider time)
 {
     /// <summary>
     /// A failure is counted only after its slow hash. Without this limit, one client could take all slots of
@@ -35,18 +37,22 @@ internal sealed class LoginAttempts(
     public async Task<Outcome<T>> RunAsync<T>(Visit visit, string name, Func<Task<Outcome<T>>> check)
         where T : class
     {
-        LogonName[] keys = await administrators.FindAsync(name, visit.Http.RequestAborted) is { } administrator
-            ? [LogonName.Of(name), KeyOf("administrator", administrator.Id)]
-            : [LogonName.Of(name)];
+        LogonName[] keys = [await directory.LimitKeyOfAsync(name)];
+        if (await administrators.FindAsync(name, visit.Http.RequestAborted) is { } administrator)
+        {
+            // The administrator's login clears this key, so it must not be that of a user with such a login name.
+            keys = [LogonName.Of(name), KeyOf("administrator", administrator.Id)];
+        }
+
         return await RunAsync(visit, name, keys, "wrong name or password", check);
     }
 
     /// <summary>Checks a password from webmail's own form. It counts as the IMAP login that would follow.</summary>
-    public Task<Outcome<T>> RunForWebmailAsync<T>(Visit visit, string name, Func<Task<Outcome<T>>> check)
+    public async Task<Outcome<T>> RunForWebmailAsync<T>(Visit visit, string name, Func<Task<Outcome<T>>> check)
         where T : class
     {
         visit.Protocol = "imap";
-        return RunAsync(visit, name, [LogonName.Of(name)], "wrong name or password", check);
+        return await RunAsync(visit, name, [await directory.LimitKeyOfAsync(name)], "wrong name or password", check);
     }
 
     /// <summary>

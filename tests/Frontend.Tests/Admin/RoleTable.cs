@@ -260,6 +260,7 @@ internal static class RoleTable
         .. OnboardingRoles.Rows,
         .. LifecycleRoles.Rows,
         .. ThrottleRoles.Rows,
+        .. LoginNameRoles.Rows,
         .. PublishingRoles.Rows,
         .. PlanRoles.Rows,
         .. SwitchRoles.Rows,

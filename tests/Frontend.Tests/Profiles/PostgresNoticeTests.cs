@@ -18,7 +18,7 @@ public sealed partial class PostgresNoticeTests(TwoWarmNodes nodes) : IClassFixt
     private static readonly string[] OfAddresses =
     [
         "users", "aliases", "mailboxes", "quotas/mailboxes", "sending/users", "imports", "shared-mailboxes",
-        "tenants/{name}/groups",
+        "tenants/{name}/groups", "login-names",
     ];
 
     /// <summary>Leaves out GET, and the routes that cannot succeed in <see cref="RoleTable"/>.</summary>

@@ -32,6 +32,7 @@ public sealed partial class TwoWarmNodes : IAsyncLifetime
         "PUT users/{address}/send-as/staff@second.{domain}",
         "PUT users/bob@{domain}/send-as/ann+shop@{domain}",
         """PUT tenants/{tenant}/archive {"address":"{address}"}""",
+        LoginNameRoles.Add,
     ];
 
     private const string ListAddresses = """
@@ -120,6 +121,7 @@ public sealed partial class TwoWarmNodes : IAsyncLifetime
     {
         await Warm.UseDomainAsync(_stranger.Fill("{domain}"));
         await Warm.UseAddressAsync(_stranger.Fill("{address}"));
+        await Warm.UseAddressAsync(_stranger.Tenant);
     }
 
     private async Task UseTenantAsync(World world, string request)
@@ -128,6 +130,8 @@ public sealed partial class TwoWarmNodes : IAsyncLifetime
             session => session.ListAsync(ListAddresses, row => row.Text(0), world.Id.Value), Token);
         var names = Name().Matches(string.Join(' ', [world.Fill($"{{address}} {request}"), .. present]));
         await Warm.Service<MailProfiles>().FindAsync(world.Account.Mailbox);
+        await Warm.UseAddressAsync(world.Tenant);
+        await Warm.UseAddressAsync($"{world.Tenant}-2");
         foreach (var domain in names.Select(name => name.Groups[2].Value).Distinct())
         {
             await Warm.UseDomainAsync(domain);

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using MailCluster.Admin.Accounts.Forwarding;
+using MailCluster.Admin.Accounts.LoginNames;
 using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Commands;
 
@@ -25,6 +26,10 @@ internal static class ReferenceCommand
                 await client.GetAsync(path, UserJson.Default.UserView, cancel),
                 await client.GetAsync($"{path}/forwarding", ForwardingJson.Default.ForwardingView, cancel),
                 await client.GetAsync($"{path}/references", ReferenceJson.Default.UserReferencesView, cancel));
+
+            // A node of the previous version lacks this route.
+            var logins = await client.FindAsync($"{path}/login-names", LoginNameJson.Default.UserLoginNames, cancel);
+            shown = shown with { LoginNames = logins?.Names is [_, ..] names ? names : null };
             json.PrintOr(arguments, shown, ReferenceJson.Default.UserDetails, () => Print(terminal, shown));
         });
     }
@@ -35,6 +40,11 @@ internal static class ReferenceCommand
         terminal.Line(user.Name is null ? $"User: {user.Address}" : $"User: {user.Name} <{user.Address}>");
         terminal.Line($"Id: {user.Id}");
         terminal.Line($"State: {UserCommand.State(user)}");
+        if (shown.LoginNames is { } names)
+        {
+            terminal.Line($"Login names: {string.Join(", ", names)}");
+        }
+
         terminal.Line($"Forwards to: {string.Join(", ", forwarding.Targets.DefaultIfEmpty("nobody"))}");
         terminal.Line($"Aliases: {string.Join(", ", incoming.Aliases.DefaultIfEmpty("none"))}");
         foreach (var reference in incoming.Others())

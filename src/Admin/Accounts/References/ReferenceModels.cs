@@ -50,7 +50,11 @@ internal sealed record UserReferencesView(
 }
 
 /// <summary>The output of "user show --json".</summary>
-internal sealed record UserDetails(UserView User, ForwardingView Forwarding, UserReferencesView Incoming);
+internal sealed record UserDetails(UserView User, ForwardingView Forwarding, UserReferencesView Incoming)
+{
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? LoginNames { get; init; }
+}
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(RemovalView))]

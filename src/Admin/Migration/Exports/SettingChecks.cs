@@ -61,6 +61,7 @@ internal static class SettingChecks
             "tenant_sending" => IsSending(SendingLevel.Tenant, row["name"], row["value"]),
             "domain_setting" => IsOfDomain(row["name"], row["value"])
                 && (row["name"] == DomainSettingStore.DkimRotationDays || !row.ContainsKey("due")),
+            "login_name" => LoginNameText.Fold(row["name"]) == row["name"],
             "domain_claim" => MailAddressText.DomainFault(row["name"]) is null,
             "administrator" or "api_token" =>
                 Operations.Grant.CheckName(row["name"]) is null && row["folded"] == Folded.Tenant(row["name"]),

@@ -100,4 +100,8 @@ public sealed record ImportView(
     [Description("The changes of \"import users --update-moving\". Only the command sets it")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<ImportNote>? Updates { get; init; }
+
+    [Description("The number of new login names of \"import users --login-names\". Only the command sets it")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? LoginNames { get; init; }
 }

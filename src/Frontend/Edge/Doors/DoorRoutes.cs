@@ -31,12 +31,12 @@ internal sealed class DoorRoutes(AccountDirectory directory, PasswordVerifier ve
             return null;
         }
 
-        var address = account?.Address ?? await directory.QualifyAsync(user, CancellationToken.None)
+        var address = account?.Address ?? await directory.AddressOfLoginAsync(user, CancellationToken.None)
             .ConfigureAwait(false);
 
         // Dovecot's master users write "mailbox*master", which would open a mailbox whose state we have not checked.
         var mayNameAnother = account is null && user.Contains('*', StringComparison.Ordinal);
-        if (mayNameAnother || address is null || !AddressName.TryParse(address, out var name))
+        if (mayNameAnother || !AddressName.TryParse(address, out var name))
         {
             return null;
         }

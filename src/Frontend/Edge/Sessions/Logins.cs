@@ -3,6 +3,7 @@ using MailCluster.Actors;
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Diagnosis.Timing;
+using MailCluster.Actors.Limits;
 using MailCluster.Actors.Sharing;
 using MailCluster.Actors.Storage;
 using MailCluster.Frontend.Sasl;
@@ -58,6 +59,9 @@ internal sealed class Logins(
 
     /// <inheritdoc cref="PasswordVerifier.ExplainAsync"/>
     public ValueTask<string> ExplainAsync(string user) => verifier.ExplainAsync(user, CancellationToken.None);
+
+    /// <inheritdoc cref="AccountDirectory.LimitKeyOfAsync"/>
+    public ValueTask<LogonName> LimitKeyOfAsync(string user) => directory.LimitKeyOfAsync(user);
 
     /// <summary>Returns whether the host refuses this address of the user, who is cached after the login.</summary>
     public async ValueTask<bool> IsRefusedAsync(SaslIdentity user, IPAddress client)

@@ -135,8 +135,20 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
     /// <summary>Disposes of the security context. Call it whenever an exchange ends, however it ends.</summary>
     public void LeaveContext() => _context?.Dispose();
 
-    private ValueTask<LogonVerdict> JudgeAsync() =>
-        IsSourceShared ? _limits.JudgeNameAsync(_name, Source) : _limits.JudgeAsync(_name, Source);
+    private async ValueTask<LogonVerdict> JudgeAsync()
+    {
+        if (_name is not null && !_user.Contains('@', StringComparison.Ordinal))
+        {
+            _name = await services.Login.Logins.LimitKeyOfAsync(_user).ConfigureAwait(false);
+        }
+
+        if (IsSourceShared)
+        {
+            return await _limits.JudgeNameAsync(_name, Source).ConfigureAwait(false);
+        }
+
+        return await _limits.JudgeAsync(_name, Source).ConfigureAwait(false);
+    }
 
     private void DelayAndFollow(LogonVerdict verdict, SaslStep.Question question, Action<SaslAnswer> then)
     {
@@ -258,7 +270,8 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
             }
 
             _why = verdict.Refusal;
-            answer = answer.WithUser(verdict.Refusal is null ? user with { Delegation = verdict.Granted } : null);
+            var admitted = user with { Delegation = verdict.Granted, MailboxName = wanted.Mailbox };
+            answer = answer.WithUser(verdict.Refusal is null ? admitted : null);
         }
 
         return answer;

@@ -58,8 +58,8 @@ public sealed class SqliteSealingTests(SqliteSealingNode node) : SealingSuite(no
     public async Task Simultaneous_console_logins_of_one_client_wait_until_its_failures_are_counted()
     {
         var attempts = new LoginAttempts(
-            Node.Service<SourceLimits>(), Node.Service<AdministratorStore>(), Node.Service<FailedLogins>(),
-            TimeProvider.System);
+            Node.Service<SourceLimits>(), Node.Service<AdministratorStore>(), Node.Service<AccountDirectory>(),
+            Node.Service<FailedLogins>(), TimeProvider.System);
         var slow = new TaskCompletionSource<Outcome<string>>(TaskCreationOptions.RunContinuationsAsynchronously);
         var many = Task.WhenAll(Enumerable.Range(0, 48).Select(_ => TryAsync("127.0.0.2", slow.Task)));
 

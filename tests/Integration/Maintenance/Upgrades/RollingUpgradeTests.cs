@@ -86,7 +86,10 @@ public sealed class RollingUpgradeTests
         await ReplaceAsync(1, Programs.MailCluster);
         Assert.False(UpgradeWitness.IsFinished(cluster[2]));
         string[][] ignoredByPrevious =
-            [["throttle", "set", "--user", "postmaster@example.test"], ["plan", "set", "p", "--daily-download", "1G"]];
+        [
+            ["throttle", "set", "--user", "postmaster@example.test"], ["plan", "set", "p", "--daily-download", "1G"],
+            ["login-name", "add", "web1", "postmaster@example.test"], ["login-name", "default-domain", "example.test"],
+        ];
         Assert.All(
             ignoredByPrevious, call => Assert.Matches("upgrade finish", AdminCommand.Try(cluster[1], call).Output));
         cluster.Admin(1, "upgrade", "finish");

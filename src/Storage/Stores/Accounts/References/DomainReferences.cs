@@ -44,6 +44,8 @@ internal static class DomainReferences
 
     public static readonly AddressUse HostSettings = new(FindHostSettingsAsync);
 
+    public static readonly AddressUse DefaultForLogins = new(FindDefaultForLoginsAsync);
+
     public static readonly AddressUse Limits = new(FindLimitsAsync);
 
     /// <param name="find">Selects names for the domain $1.</param>
@@ -123,6 +125,21 @@ internal static class DomainReferences
                     + "SELECT 'the HELO name of the pool ' || pool FROM source_address "
                     + "WHERE '.' || lower(helo_name) LIKE $3",
                     name, DomainName.ToUnicode(name), "%." + name).ConfigureAwait(false));
+        }
+    }
+
+    private static async ValueTask FindDefaultForLoginsAsync(AddressScan scan, ReferenceReport report)
+    {
+        if (report.IsForHost && scan.Change is { IsOfDomain: true, IsRename: false })
+        {
+            var effect = scan.Change.IsMove
+                ? "The users of the new tenant can log in without the domain."
+                : "The host has no default domain afterwards.";
+            report.Add(
+                new("default-domain", "Default domain for logins", effect),
+                await scan.TextsAsync(
+                    "SELECT d.name FROM default_login_domain l JOIN domain d ON d.id = l.domain WHERE l.domain = $1",
+                    scan.Domain).ConfigureAwait(false));
         }
     }
 
