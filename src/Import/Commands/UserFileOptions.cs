@@ -28,10 +28,15 @@ internal sealed class UserFileOptions
         Description = "The scheme of passwords in --users that have no scheme prefix, such as PLAIN or PLAIN-MD5",
     };
 
+    private readonly Option<bool> _loginNames = new(LoginNameColumns.Option)
+    {
+        Description = "Finds the addresses in --users as \"import users --login-names\" does. It adds no name",
+    };
+
     public UserFileOptions(Command command)
     {
         _format.AcceptOnlyFromAmong(ImportUsersCommand.Csv, ImportUsersCommand.Passwd);
-        Array.ForEach<Option>([_path, _format, _domain, _scheme], command.Add);
+        Array.ForEach<Option>([_path, _format, _domain, _scheme, _loginNames], command.Add);
     }
 
     /// <summary>Returns null if no list is given.</summary>
@@ -40,7 +45,8 @@ internal sealed class UserFileOptions
     {
         if (arguments.GetValue(_path) is not { } path)
         {
-            var stray = Array.Find([_format, _domain, _scheme], option => arguments.GetValue(option) is not null);
+            var stray = Array.Find<Option>(
+                [_format, _domain, _scheme, _loginNames], option => arguments.GetResult(option) is { Implicit: false });
             return stray is null ? null
                 : throw new CommandException(ExitCode.Usage, $"{stray.Name} is used only with --users.");
         }
@@ -52,8 +58,10 @@ internal sealed class UserFileOptions
 
         var domain = arguments.GetValue(_domain)?.TrimStart('@');
         var scheme = arguments.GetValue(_scheme)?.Trim('{', '}').ToUpperInvariant();
+        var hasLoginNames = arguments.GetValue(_loginNames);
         var file = new CurrentUserFile(
-            path, arguments.GetValue(_format), () => new(domain) { PasswordScheme = scheme });
+            path, arguments.GetValue(_format),
+            () => new(domain) { PasswordScheme = scheme, LoginNames = hasLoginNames ? [] : null });
         file.Refresh();
         return file;
     }

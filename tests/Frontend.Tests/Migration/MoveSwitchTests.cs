@@ -75,6 +75,20 @@ public sealed class MoveSwitchTests(SqliteNode node) : IClassFixture<SqliteNode>
         using var client = await node.LogInAsync(Bob, Second);
     }
 
+    [Fact]
+    public async Task A_user_whom_the_old_server_knows_by_a_login_name_switches_and_keeps_that_name()
+    {
+        await File.WriteAllTextAsync(UserFile, $"web12p3:{{PLAIN}}{Second}::::::user={Ann}", Cancelled);
+        await node.OkAsync($"login-name add web12p3 {Ann}");
+        Directory.Move($"{_top}/vmail/ann", $"{_top}/web12p3");
+        Directory.CreateSymbolicLink($"{_top}/vmail/ann", $"{_top}/web12p3");
+
+        await node.OkAsync($"move switch {Ann} {Options} --login-names");
+
+        using var client = await node.LogInAsync("web12p3", Second);
+        Assert.Equal(["one", "three", "two"], await SubjectsAsync(Second));
+    }
+
     [Theory]
     [InlineData("bob:{PLAIN}" + First, "no longer has the user")]
     [InlineData("ann:\nbob:{PLAIN}" + First, "No list and no login through the door has confirmed the password")]
