@@ -15,6 +15,7 @@ internal static class HostState
         UNION ALL SELECT 'Sieve script ' || name FROM sieve_script WHERE tenant = 0 AND mailbox = 0 AND is_active = 1
         UNION ALL SELECT 'webhook ' || url FROM webhook WHERE coalesce(tenant, 0) = 0
         UNION ALL SELECT 'login provider ' || issuer FROM login_provider WHERE coalesce(tenant, 0) = 0
+        UNION ALL SELECT 'door ' || o.settings FROM door o JOIN domain_door l ON l.door = o.id
         UNION ALL SELECT 'password length ' || CAST(min_length AS text) FROM password_rule
         """;
 

@@ -130,6 +130,12 @@ public sealed class AdminRequestTests(AdminRequestTests.Fixture fixture) : IClas
         ("PUT", "domains/json.test/relay", """{"hosts":["127.0.0.1:2"],"tls":"required"}"""),
         ("PUT", "domains/json.test/relay/trust", """{"networks":["192.0.2.1"]}"""),
         ("POST", "protocol-logs", """{"user":null,"client":"192.0.2.1","for":"1m"}"""),
+        ("POST", "doors", """
+            {"domains":["json.test"],"force":true,"door":{"imap":"127.0.0.1:2","pop3":"127.0.0.1:2",
+             "sieve":"127.0.0.1:2","tlsName":"old.test","clientAddress":"none","keepPasswords":true,"maxConnections":5,
+             "pins":["00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"]}}
+            """),
+        ("POST", "doors/remove", """{"domains":["json.test"],"force":true}"""),
         ("POST", "moves", """{"state":"none","users":["ann@json.test"],"force":false}"""),
         ("PUT", "tenants/put", """{"suspended":false,"totalStorage":"1G","maxUsers":"1","searchIndex":true}"""),
         ("PUT", "domains/put.test", """{"tenant":"put"}"""),

@@ -18,6 +18,10 @@ internal static class PolicyRoles
 
     private const string AddWebhook = $"POST webhooks {Webhook}";
 
+    private const string Door = """{"domains":["{domain}"],"door":{"imap":"127.0.0.1:2"},"force":true}""";
+
+    private const string SetDoor = $"POST doors {Door}";
+
     private const string Block = """{"action":"block","senders":["bulk.test"]}""";
 
     public static RoleRow[] Rows { get; } =
@@ -79,6 +83,12 @@ internal static class PolicyRoles
             Before = ["""PUT domains/{domain}/relay {"hosts":["old.relay.test"]}"""],
         },
         new("PUT domains/{domain}/relay/trust", Who.Host, "domain.relay-trust", """{"networks":["192.0.2.1"]}"""),
+        new("GET doors", Who.Host),
+        new("POST doors", Who.Host, "domain.door", Door),
+        new("POST doors/remove", Who.Host, "domain.door", """{"domains":["{domain}"]}""") { Before = [SetDoor] },
+        new("GET domains/{domain}/door", Who.Host) { Before = [SetDoor] },
+        new("POST domains/{domain}/door/check", Who.Host) { Before = [SetDoor] },
+        new("GET users/{address}/door", Who.Host),
         new("GET users/{address}/move", Who.Host),
         new("POST moves", Who.Host, "user.move", """{"state":"held","users":["{address}"],"force":true}"""),
         new("POST domains/{domain}/relay/test", Who.ChangeTenant, Body: "{}") { Status = 409 },

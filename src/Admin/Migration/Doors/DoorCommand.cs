@@ -10,6 +10,9 @@ internal static class DoorCommand
     public static void AddTo(AdminCommands commands) => commands.AddGroup(
         "door", "Passes the logins of users who have not moved yet on to their old server", Set, List, Check, Remove);
 
+    public static Task<DoorCheckView> CheckAsync(AdminClient client, string domain, CancellationToken cancel) =>
+        client.PostAsync($"domains/{AdminClient.Escape(domain)}/door/check", DoorJson.Default.DoorCheckView, cancel);
+
     private static Command Set(Terminal terminal, AdminTarget target)
     {
         var command = new Command("set", "Sets the old servers of domains, after it has tested them");
@@ -110,8 +113,7 @@ internal static class DoorCommand
         command.SetExamples("door check example.test");
         return target.Bind(command, async (client, arguments, cancel) =>
         {
-            var path = $"domains/{AdminClient.Escape(arguments.GetRequiredValue(domain))}/door/check";
-            var view = await client.PostAsync(path, DoorJson.Default.DoorCheckView, cancel);
+            var view = await CheckAsync(client, arguments.GetRequiredValue(domain), cancel);
             json.PrintOr(arguments, view, DoorJson.Default.DoorCheckView, () => Print(terminal, view));
             if (view.Servers.Any(static server => server.Problem is not null))
             {

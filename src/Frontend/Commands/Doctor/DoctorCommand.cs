@@ -130,6 +130,7 @@ internal sealed class DoctorCommand(Terminal terminal, TimeProvider time)
         report.Add(PublishingCheck.Name, await PublishingCheck.RunAsync(context, database.Store, cancellationToken));
         report.Add(
             DirectorySyncCheck.Name, await DirectorySyncCheck.RunAsync(context, database.Store, cancellationToken));
+        report.Add(DoorCheck.Name, await DoorCheck.RunAsync(context, database.Store, cancellationToken));
         report.Add(RecoveryCheck.Name, await RecoveryCheck.RunAsync(context, database.Store, cancellationToken));
         report.Add(DaneCheck.Name, await DaneCheck.RunAsync(context, dns, cancellationToken));
         report.Add(OutboundCheck.Name, OutboundCheck.CheckSetting(context, database.HasOutboundMail));

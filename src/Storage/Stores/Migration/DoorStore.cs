@@ -17,7 +17,8 @@ internal sealed class DoorStore(ISqlEngine engine)
 
     public const int ListedDomainsMax = 10;
 
-    private const string IsUsed = "EXISTS (SELECT 1 FROM domain_door l WHERE l.door = door.id)";
+    /// <summary>A removed domain keeps its row under its negated id, for a restore.</summary>
+    private const string IsUsed = "EXISTS (SELECT 1 FROM domain_door l WHERE l.door = door.id AND l.domain > 0)";
 
     private const string Add = """
         INSERT INTO door (id, settings, imap_capabilities, pop3_capabilities, sieve_capabilities)
@@ -40,7 +41,8 @@ internal sealed class DoorStore(ISqlEngine engine)
         SELECT d.name FROM domain_door l JOIN domain d ON d.id = l.domain WHERE l.door = $1 ORDER BY l.domain LIMIT $2
         """;
 
-    private const string RemoveUnused = $"DELETE FROM door WHERE NOT {IsUsed}";
+    private const string RemoveUnused =
+        "DELETE FROM door WHERE NOT EXISTS (SELECT 1 FROM domain_door l WHERE l.door = door.id)";
 
     private static readonly ChangeNotice OfGreetings = ChangeNotice.OfHost(Topics.Jobs);
 
@@ -88,8 +90,8 @@ internal sealed class DoorStore(ISqlEngine engine)
         {
             var rows = await session.ListAsync(
                 $"""
-                SELECT id, settings, (SELECT count(*) FROM domain_door l WHERE l.door = door.id) FROM door
-                WHERE {IsUsed} ORDER BY settings
+                SELECT id, settings, (SELECT count(*) FROM domain_door l WHERE l.door = door.id AND l.domain > 0)
+                FROM door WHERE {IsUsed} ORDER BY settings
                 """,
                 static row => (Id: row.Number(0), Settings: row.Text(1), Domains: row.Number(2))).ConfigureAwait(false);
             List<ListedDoor> doors = [];
@@ -104,14 +106,19 @@ internal sealed class DoorStore(ISqlEngine engine)
         },
         cancel);
 
-    /// <summary>Lists the capabilities of each door that a domain uses.</summary>
-    public ValueTask<ImmutableArray<DoorCapabilities>> ListCapabilitiesAsync(CancellationToken cancel) =>
-        engine.ReadAsync(
-            static session => session.ListAsync(
-                $"SELECT imap_capabilities, pop3_capabilities, sieve_capabilities FROM door WHERE {IsUsed}",
-                static row => new DoorCapabilities(
-                    LinesOf(row.TextOrNull(0)), LinesOf(row.TextOrNull(1)), LinesOf(row.TextOrNull(2)))),
-            cancel);
+    /// <summary>Lists the capabilities of each door. An unused one belongs to a removed domain.</summary>
+    public ValueTask<ImmutableArray<(DoorCapabilities Lists, bool IsUsed)>> ListCapabilitiesAsync(
+        CancellationToken cancel) => engine.ReadAsync(
+        static session => session.ListAsync(
+            $"""
+            SELECT imap_capabilities, pop3_capabilities, sieve_capabilities, CASE WHEN {IsUsed} THEN 1 ELSE 0 END
+            FROM door
+            """,
+            static row => (ReadCapabilities(row), row.Number(3) != 0)),
+        cancel);
+
+    private static DoorCapabilities ReadCapabilities(ISqlRow row) =>
+        new(LinesOf(row.TextOrNull(0)), LinesOf(row.TextOrNull(1)), LinesOf(row.TextOrNull(2)));
 
     private static ValueTask<int> LearnAsync(ISqlSession session, Door door, DoorCapabilities learned) =>
         session.RunAsync(Learn, IdOf(door), TextOf(learned.Imap), TextOf(learned.Pop3), TextOf(learned.Sieve));

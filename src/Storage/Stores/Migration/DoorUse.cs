@@ -20,6 +20,7 @@ internal sealed class DoorUse : IDisposable
     private readonly ProfileCache _cache;
     private readonly Lock _gate = new();
     private volatile DoorOffer _offer;
+    private volatile bool _hasRows;
     private long _reads;
     private long _applied;
     private int _probes;
@@ -65,13 +66,15 @@ internal sealed class DoorUse : IDisposable
     public async Task LoadAsync(CancellationToken cancellationToken)
     {
         var read = Interlocked.Increment(ref _reads);
-        var offer = new DoorOffer(Mark, await _store.ListCapabilitiesAsync(cancellationToken).ConfigureAwait(false));
+        var doors = await _store.ListCapabilitiesAsync(cancellationToken).ConfigureAwait(false);
+        var offer = new DoorOffer(Mark, [.. doors.Where(static one => one.IsUsed).Select(static one => one.Lists)]);
         lock (_gate)
         {
             if (read > _applied)
             {
                 _applied = read;
                 _offer = offer;
+                _hasRows = !doors.IsEmpty;
             }
         }
     }
@@ -99,11 +102,11 @@ internal sealed class DoorUse : IDisposable
         }
     }
 
-    /// <summary>The last door can also end with the removal of its domain or tenant.</summary>
+    /// <summary>A door also goes with the removal of its last domain, and returns with a restore.</summary>
     private bool MayConcernDoors(Notice notice) => notice.Kind switch
     {
         NoticeKind.All or NoticeKind.Host => notice.ConcernsJobs,
-        NoticeKind.Domain or NoticeKind.Tenant => HasAny && notice.Has(Topics.Directory),
+        NoticeKind.Domain or NoticeKind.Tenant => _hasRows && notice.Has(Topics.Directory),
         _ => false,
     };
 }
