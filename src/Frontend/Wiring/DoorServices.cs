@@ -1,3 +1,4 @@
+using System.Globalization;
 using MailCluster.Admin.Migration.Doors;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Edge;
@@ -16,7 +17,15 @@ internal static class DoorServices
         services.AddSingleton<DoorClient>().AddSingleton<DoorLoad>().AddSingleton<DoorLogins>();
         services.AddSingleton<Func<DoorLogins>>(static node => node.GetRequiredService<DoorLogins>);
         services.AddSingleton<DoorDependencies>();
-        services.AddKeyedSingleton<INodeAnswerer>(
-            UserDoorInfo.Question, static (node, _) => node.GetRequiredService<DoorLoad>());
+        services.AddSingleton(
+            static node => ActivatorUtilities.CreateInstance<DoorPasswords>(node, Caller.Job("door").Actor));
+        services.AddKeyedSingleton<INodeAnswerer, PassedSessionCount>(UserDoorInfo.Question);
     }
+}
+
+/// <inheritdoc cref="UserDoorInfo.Question"/>
+internal sealed class PassedSessionCount(DoorLoad load) : INodeAnswerer
+{
+    public string Answer(string argument) =>
+        load.CountOf(new(long.Parse(argument, CultureInfo.InvariantCulture))).ToString(CultureInfo.InvariantCulture);
 }

@@ -11,9 +11,9 @@ using RouteOptions = MailCluster.Remote.Routing.RouteOptions;
 namespace MailCluster.Remote.Doors;
 
 /// <param name="Connection">Null unless the server has accepted a login. The caller must dispose of it.</param>
-internal sealed record DoorOutcome(DoorResult Result, DoorConnection? Connection = null);
+internal sealed record DoorOutcome(DoorResult Conclusion, DoorConnection? Connection = null);
 
-/// <summary>Connects to an old server and logs in. Only the host names such servers, so any address is allowed.</summary>
+/// <summary>Connects to an old server and logs in. Only the host names one, so any address is allowed.</summary>
 internal sealed class DoorClient(IDnsLookup dns, RouteOptions routes, SmtpClientOptions smtp, TimeProvider time)
 {
     /// <summary>Dovecot delays a login by up to 15 seconds after failures from the same address.</summary>
@@ -90,7 +90,7 @@ internal sealed class DoorClient(IDnsLookup dns, RouteOptions routes, SmtpClient
             }
         }
 
-        return dialogue.Result;
+        return dialogue.Conclusion;
     }
 
     private static async Task AskAsync(

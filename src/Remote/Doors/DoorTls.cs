@@ -6,7 +6,7 @@ using MailCluster.Shared.Doors;
 
 namespace MailCluster.Remote.Doors;
 
-/// <summary>Verifies an old server's certificate in one handshake: by the door's pins, or else by name and CA.</summary>
+/// <summary>Verifies an old server's certificate in one handshake: by the door's pins, or by name and CA.</summary>
 /// <param name="roots">The CAs that are trusted in addition to the system's.</param>
 internal sealed class DoorTls(Door door, DoorServer server, X509Certificate2Collection? roots, TimeProvider time)
 {

@@ -75,7 +75,7 @@ internal abstract class DoorDialogue(Door door, DoorServer server, DoorLogin? lo
     /// <summary>The lines of the last reply, without their CRLF.</summary>
     public List<string> Reply { get; } = [];
 
-    public DoorResult Result { get; protected set; } = new(DoorVerdict.Failed, "The login has not ended.");
+    public DoorResult Conclusion { get; protected set; } = new(DoorVerdict.Failed, "The login has not ended.");
 
     protected DoorLogin? Login => login;
 
@@ -110,14 +110,18 @@ internal abstract class DoorDialogue(Door door, DoorServer server, DoorLogin? lo
         string.Concat(text.Take(DetailLengthMax).Select(static c => c is >= ' ' and <= '~' ? c : '?'));
 
     /// <summary>Ends the dialogue with the last line of the reply.</summary>
-    protected void Conclude(DoorVerdict verdict) => Result = new(verdict, Printable(Reply[^1]));
+    protected void Conclude(DoorVerdict verdict) => Conclusion = new(verdict, Printable(Reply[^1]));
+
+    /// <summary>Ends a dialogue that has no login.</summary>
+    protected void ConcludeProbe(ImmutableArray<string> capabilities, bool takesAddress) =>
+        Conclusion = new(DoorVerdict.Accepted, "") { Capabilities = capabilities, TakesClientAddress = takesAddress };
 
     /// <summary>Returns false, and ends the dialogue, unless the greeting comes from another server.</summary>
     protected bool CheckGreeting(bool isPositive)
     {
         if (Reply.Exists(line => line.Contains(mark, StringComparison.Ordinal)))
         {
-            Result = new(DoorVerdict.Loop, "The address leads to this cluster, so logins would loop.");
+            Conclusion = new(DoorVerdict.Loop, "The address leads to this cluster, so logins would loop.");
             return false;
         }
 
@@ -129,7 +133,7 @@ internal abstract class DoorDialogue(Door door, DoorServer server, DoorLogin? lo
     {
         if (!isPositive)
         {
-            Result = new(DoorVerdict.Failed, $"The server's {what} was: {Printable(Reply[^1])}");
+            Conclusion = new(DoorVerdict.Failed, $"The server's {what} was: {Printable(Reply[^1])}");
         }
 
         return isPositive;

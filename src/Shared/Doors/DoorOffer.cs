@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace MailCluster.Shared.Doors;
 
-/// <summary>What the servers of one door announce before a login. Null means that the door has no such server.</summary>
+/// <summary>What the servers of one door announce before a login. Null means that there is no such server.</summary>
 /// <param name="Imap">One capability in each element.</param>
 /// <param name="Pop3">The lines of CAPA.</param>
 /// <param name="Sieve">The lines of the capability response.</param>

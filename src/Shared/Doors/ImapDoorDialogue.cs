@@ -45,7 +45,7 @@ internal sealed class ImapDoorDialogue(Door door, DoorServer server, DoorLogin? 
 
         if (Login is null)
         {
-            Result = new(DoorVerdict.Accepted, "") { Capabilities = _capabilities, TakesClientAddress = Has("ID") };
+            ConcludeProbe(_capabilities, takesAddress: Has("ID"));
             yield break;
         }
 
@@ -106,9 +106,10 @@ internal sealed class ImapDoorDialogue(Door door, DoorServer server, DoorLogin? 
             ReadCapabilities();
         }
 
-        if (Require(_capabilities.Any(MayShow), "reply to CAPABILITY"))
+        ImmutableArray<string> shown = [.. _capabilities.Where(MayShow)];
+        if (Require(!shown.IsEmpty, "reply to CAPABILITY"))
         {
-            Result = new(DoorVerdict.Accepted, "") { Capabilities = [.. _capabilities.Where(MayShow)], Alerts = alerts };
+            Conclusion = new(DoorVerdict.Accepted, "") { Capabilities = shown, Alerts = alerts };
         }
     }
 

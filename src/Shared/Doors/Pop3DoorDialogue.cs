@@ -35,7 +35,7 @@ internal sealed class Pop3DoorDialogue(Door door, DoorServer server, DoorLogin? 
         _capabilities = IsOk ? [.. Reply[1..^1]] : [];
         if (Login is null)
         {
-            Result = new(DoorVerdict.Accepted, "") { Capabilities = _capabilities, TakesClientAddress = takesAddress };
+            ConcludeProbe(_capabilities, takesAddress);
             yield break;
         }
 

@@ -36,7 +36,7 @@ internal sealed class SieveDoorDialogue(Door door, DoorServer server, DoorLogin?
         var takesAddress = capabilities.Exists(static line => Begins(line, "\"XCLIENT\""));
         if (Login is null)
         {
-            Result = new(DoorVerdict.Accepted, "") { Capabilities = [.. capabilities], TakesClientAddress = takesAddress };
+            ConcludeProbe([.. capabilities], takesAddress);
             yield break;
         }
 

@@ -23,7 +23,7 @@ public sealed class DoorDialogueTests
     [InlineData("mc BAD Error in IMAP command", "Deferred")]
     [InlineData("* BYE Temporary problem, please try again later", "Deferred")]
     public void Only_an_imap_reply_that_blames_the_credentials_is_a_wrong_password(string reply, string verdict) =>
-        Assert.Equal(verdict, Play("imaps://old.test", Greeting, reply).Result.Verdict.ToString());
+        Assert.Equal(verdict, Play("imaps://old.test", Greeting, reply).Conclusion.Verdict.ToString());
 
     [Theory]
     [InlineData("AUTH-RESP-CODE", "-ERR [AUTH] Authentication failed.", "Refused")]
@@ -33,7 +33,7 @@ public sealed class DoorDialogueTests
     [InlineData("UIDL", "-ERR [SYS/TEMP] Try later", "Deferred")]
     public void Only_a_pop3_reply_that_blames_the_credentials_is_a_wrong_password(
         string capability, string reply, string verdict) => Assert.Equal(
-        verdict, Play("pop3s://old.test", "+OK", "+OK", capability, ".", "+OK", reply).Result.Verdict.ToString());
+        verdict, Play("pop3s://old.test", "+OK", "+OK", capability, ".", "+OK", reply).Conclusion.Verdict.ToString());
 
     [Theory]
     [InlineData("Refused", "NO \"Authentication failed.\"")]
@@ -42,7 +42,7 @@ public sealed class DoorDialogueTests
     [InlineData("Deferred", "BYE (REFERRAL \"sieve://other.test\") \"Try there\"")]
     [InlineData("Accepted", "\"SIEVE\" \"fileinto\"", "OK")]
     public void Only_a_sieve_reply_without_a_code_is_a_wrong_password(string verdict, params string[] reply) =>
-        Assert.Equal(verdict, Play("sieve://old.test", ["OK", "OK", "OK", .. reply]).Result.Verdict.ToString());
+        Assert.Equal(verdict, Play("sieve://old.test", ["OK", "OK", "OK", .. reply]).Conclusion.Verdict.ToString());
 
     [Fact]
     public void A_server_without_sasl_gets_a_quoted_login_and_is_asked_for_its_capabilities()
@@ -127,7 +127,7 @@ public sealed class DoorDialogueTests
     }
 
     /// <summary>Runs a login against a server that sends these lines, and requires that all are read.</summary>
-    private static (DoorResult Result, string Sent) Play(string url, params string[] lines)
+    private static (DoorResult Conclusion, string Sent) Play(string url, params string[] lines)
     {
         Assert.True(DoorServer.TryParse(url.Split(':')[0].TrimEnd('s'), url, out var server));
         var dialogue = DoorDialogue.For(new(server, null, null), server, Login, Mark);
@@ -145,6 +145,6 @@ public sealed class DoorDialogueTests
         }
 
         Assert.Empty(replies);
-        return (dialogue.Result, sent);
+        return (dialogue.Conclusion, sent);
     }
 }

@@ -161,7 +161,7 @@ internal sealed class DoorOperations(
     {
         var outcomes = await use.WithMarkAsync(() => Task.WhenAll(
             door.Servers.Select(server => client.RunAsync(door, server, login: null, use.Mark, cancel))));
-        var results = door.Servers.Zip(outcomes, static (server, outcome) => (server, outcome.Result)).ToDictionary();
+        var results = door.Servers.Zip(outcomes.Select(static outcome => outcome.Conclusion)).ToDictionary();
         foreach (var (server, result) in results)
         {
             if (door.ClientAddress == ClientAddressTransfer.Xclient

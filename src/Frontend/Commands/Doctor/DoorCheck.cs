@@ -34,7 +34,7 @@ internal static class DoorCheck
         }
         catch (Exception e) when (e is StoreUnavailableException or CommandException)
         {
-            return [Finding.Skipped(Name, $"The doors were not tested: {e.Message}", "Run doctor while the node runs.")];
+            return [Finding.Skipped(Name, $"The doors were not tested: {e.Message}", "Start the node first.")];
         }
     }
 

@@ -1,6 +1,4 @@
-using System.Globalization;
 using System.Runtime.InteropServices;
-using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Shared.Doors;
 
@@ -10,7 +8,7 @@ namespace MailCluster.Frontend.Edge.Doors;
 /// Counts this node's connections to old servers. It limits them for each server, so that one that hangs cannot fill
 /// the node (invariant I16), and tells a move whether a user still has any.
 /// </summary>
-internal sealed class DoorLoad(ILogger<DoorLoad> log) : INodeAnswerer
+internal sealed class DoorLoad(ILogger<DoorLoad> log)
 {
     /// <summary>The logins that may wait for one server. All its clients come back at once after a restart.</summary>
     private const int LoginsMax = 1000;
@@ -75,13 +73,11 @@ internal sealed class DoorLoad(ILogger<DoorLoad> log) : INodeAnswerer
         }
     }
 
-    /// <param name="argument">The id of an account.</param>
-    public string Answer(string argument)
+    public int CountOf(AccountId user)
     {
-        var user = long.Parse(argument, CultureInfo.InvariantCulture);
         lock (_gate)
         {
-            return _users.GetValueOrDefault(user).ToString(CultureInfo.InvariantCulture);
+            return _users.GetValueOrDefault(user.Value);
         }
     }
 

@@ -1,7 +1,6 @@
 using MailCluster.Actors.Accounts;
 using MailCluster.Actors.Diagnosis.Timing;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Migration.Doors;
 using MailCluster.Remote.Doors;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Doors;

@@ -8,7 +8,7 @@ internal sealed class Passage(DoorConnection connection, DoorResult result, Door
 {
     public DoorConnection Connection => connection;
 
-    public DoorResult Result => result;
+    public DoorResult Login => result;
 
     public void Dispose()
     {

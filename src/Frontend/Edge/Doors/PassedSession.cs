@@ -11,8 +11,8 @@ namespace MailCluster.Frontend.Edge.Doors;
 /// has been taken, and holds no buffer while it is idle (invariant I8).
 /// </summary>
 /// <remarks>
-/// The bytes may be compressed, so commands cannot be told apart, and nothing is ever inserted. To end a session without
-/// losing the reply to a command that has run, it stops the client's input after a reply, and waits for silence.
+/// The bytes may be compressed, so commands cannot be told apart, and nothing is ever inserted. A command that has run
+/// must not lose its reply. So to end a session, it stops the client's input after a reply, and waits for silence.
 /// </remarks>
 internal sealed class PassedSession(ClientConnection client, Passage passage, EdgeServices services) : IThrottled
 {

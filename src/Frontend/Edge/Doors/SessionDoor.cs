@@ -16,7 +16,7 @@ internal sealed class SessionDoor(ISessionTurns session, string protocol, DoorLo
     private bool _isAbandoned;
 
     /// <summary>The old server's reply to the last login, or null unless the session can be passed on.</summary>
-    public DoorResult? Accepted => _passage?.Result;
+    public DoorResult? Accepted => _passage?.Login;
 
     /// <summary>Why the last login has failed, or null.</summary>
     public string? Problem { get; private set; }

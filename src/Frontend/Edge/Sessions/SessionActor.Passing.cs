@@ -4,7 +4,7 @@ using MailCluster.Shared;
 
 namespace MailCluster.Frontend.Edge.Sessions;
 
-/// <summary>The phase in which a <see cref="PassedSession"/> has the pipes, and the actor only tells it to end.</summary>
+/// <summary>The phase in which a <see cref="PassedSession"/> has the pipes, and is only told when to end.</summary>
 internal sealed partial class SessionActor
 {
     private (PassedSession Session, Task Running)? _passed;

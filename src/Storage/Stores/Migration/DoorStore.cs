@@ -72,8 +72,8 @@ internal sealed class DoorStore(ISqlEngine engine)
             isSet => isSet ? NoticeOf(domains) : default, cancel);
 
     /// <inheritdoc cref="SetAsync" path="/param"/>
-    public Task LearnAsync(Door door, DoorCapabilities learned, CancellationToken cancel) =>
-        engine.ChangeAsync(DirectoryScope.Host, session => LearnAsync(session, door, learned), _ => OfGreetings, cancel);
+    public Task LearnAsync(Door door, DoorCapabilities learned, CancellationToken cancel) => engine.ChangeAsync(
+        DirectoryScope.Host, session => LearnAsync(session, door, learned), _ => OfGreetings, cancel);
 
     public Task RemoveAsync(IReadOnlyList<DomainRecord> domains, CancellationToken cancel) => engine.ChangeAsync(
         ScopeOf(domains),

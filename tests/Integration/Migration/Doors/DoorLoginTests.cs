@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
-using System.Text;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using MailCluster.Testing;
@@ -114,7 +113,8 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
     {
         using Workplace workplace = new();
         NodeSettings settings = site.Settings(workplace);
-        settings.Root["Accounts"] = JsonNode.Parse("""{ "MaxLogonFailuresPerSource": 2, "MaxLogonDelay": "00:00:00" }""");
+        settings.Root["Accounts"] =
+            JsonNode.Parse("""{ "MaxLogonFailuresPerSource": 2, "MaxLogonDelay": "00:00:00" }""");
         using Node node = Node.Start(settings);
         string usual = Greeting();
         string ann = site.AddMovingUser(node, site.Servers);
@@ -169,11 +169,8 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
     {
         using Workplace workplace = new();
         using Node node = Node.Start(site.Settings(workplace));
-        using Dialogue own = Dialogue.Connect(Listener(node, "imaps"), tls: true);
-        string pin = own.ServerCertificate.GetCertHashString(HashAlgorithmName.SHA256);
 
-        ToolResult refused = AdminCommand.Try(
-            node, "door", "set", "example.test", "--imap", $"imaps://{Listener(node, "imaps")}", "--pin", pin, "--force");
+        ToolResult refused = AdminCommand.Try(node, ["door", "set", "example.test", .. DoorTo(node), "--force"]);
 
         Assert.Equal(1, refused.ExitCode);
         Assert.Contains("logins would loop", refused.Output, StringComparison.Ordinal);
@@ -193,13 +190,6 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
 
         Assert.Equal(before + 1, site.Metric("mailcluster_door_logins_total{protocol=\"imap\",result=\"busy\"}"));
         Assert.Equal(0, site.DoorOf(ann).GetProperty("passedSessions").GetInt32());
-
-        static string[] DoorTo(Node node)
-        {
-            using Dialogue imap = Dialogue.Connect(Listener(node, "imaps"), tls: true);
-            string pin = imap.ServerCertificate.GetCertHashString(HashAlgorithmName.SHA256);
-            return ["--imap", $"imaps://{Listener(node, "imaps")}", "--pin", pin];
-        }
     }
 
     [Fact]
@@ -226,6 +216,13 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
             TimeSpan.FromSeconds(20));
     }
 
+    private static string[] DoorTo(Node node)
+    {
+        using Dialogue imap = Dialogue.Connect(Listener(node, "imaps"), tls: true);
+        string pin = imap.ServerCertificate.GetCertHashString(HashAlgorithmName.SHA256);
+        return ["--imap", $"imaps://{Listener(node, "imaps")}", "--pin", pin];
+    }
+
     private static string DomainOf(string address) => address.Split('@')[1];
 
     private string? PasswordOf(string user) => site.DoorOf(user).GetProperty("password").GetString();
@@ -245,7 +242,7 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
     private string Submit(string user, string password)
     {
         using Dialogue smtp = Dialogue.Smtp(Node.Endpoint("submissions"), tls: true);
-        string reply = smtp.Ask($"AUTH PLAIN {Convert.ToBase64String(Encoding.UTF8.GetBytes($"\0{user}\0{password}"))}");
+        string reply = smtp.Ask($"AUTH PLAIN {Plain(user, password)}");
         if (!reply.StartsWith("235", StringComparison.Ordinal))
         {
             return reply;

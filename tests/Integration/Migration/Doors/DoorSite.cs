@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
@@ -63,6 +64,9 @@ public sealed class DoorSite : IDisposable
         imap.SendLine($"a LOGIN \"{user}\" \"{password}\"");
         return (imap, ReadTo(imap, "a")[^1]);
     }
+
+    internal static string Plain(string user, string password) =>
+        Convert.ToBase64String(Encoding.UTF8.GetBytes($"\0{user}\0{password}"));
 
     /// <summary>Returns the lines up to the one with the tag.</summary>
     internal static List<string> ReadTo(Dialogue imap, string tag)
@@ -162,9 +166,9 @@ public sealed class DoorSite : IDisposable
         request.CertificateExtensions.Add(names.Build());
         using X509Certificate2 certificate = request.CreateSelfSigned(
             DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddYears(100));
-        _old.Write("own-cert.pem", certificate.ExportCertificatePem());
+        string file = _old.Write("own-cert.pem", certificate.ExportCertificatePem());
         _old.Write("own-key.pem", key.ExportPkcs8PrivateKeyPem());
-        return Tool.Run("openssl", "x509", "-in", _old.File("own-cert.pem"), "-noout", "-fingerprint", "-sha256").Trim();
+        return Tool.Run("openssl", "x509", "-in", file, "-noout", "-fingerprint", "-sha256").Trim();
     }
 
     /// <summary>Names that begin with "broken" get the reply that Dovecot gives while its database is down.</summary>

@@ -252,7 +252,4 @@ public sealed class PassedSessionTests(DoorSite site) : IClassFixture<DoorSite>
             Assert.Contains("; 0 connections were closed before", node.LogUpToNow(), StringComparison.Ordinal);
         }
     }
-
-    private static string Plain(string user, string password) =>
-        Convert.ToBase64String(Encoding.UTF8.GetBytes($"\0{user}\0{password}"));
 }
