@@ -16,9 +16,7 @@ internal static class DoorServices
         services.AddSingleton<DoorUse>().AddSingleton<DoorRoutes>().AddSingleton<DoorMetrics>();
         services.AddSingleton<DoorClient>().AddSingleton<DoorLoad>().AddSingleton<DoorLogins>();
         services.AddSingleton<Func<DoorLogins>>(static node => node.GetRequiredService<DoorLogins>);
-        services.AddSingleton<DoorDependencies>();
-        services.AddSingleton(
-            static node => ActivatorUtilities.CreateInstance<DoorPasswords>(node, Caller.Job("door").Actor));
+        services.AddSingleton<DoorPasswords>().AddSingleton<DoorDependencies>();
         services.AddKeyedSingleton<INodeAnswerer, PassedSessionCount>(UserDoorInfo.Question);
     }
 }

@@ -12,11 +12,11 @@ namespace MailCluster.Frontend.Edge.Doors;
 /// Compares a password that the old server has accepted with the user's password here, so that a move can tell whether
 /// the user will still be able to log in. If the door keeps passwords, it replaces one that differs.
 /// </summary>
-/// <param name="keeper">The audit log names it for a kept password.</param>
 internal sealed class DoorPasswords(
-    PasswordVerifier verifier, DoorLoginStore logins, MovingLoginStore moving, AccountOptions options,
-    AuditActor keeper)
+    PasswordVerifier verifier, DoorLoginStore logins, MovingLoginStore moving, AccountOptions options)
 {
+    private static readonly AuditActor Keeper = new("door", AuditActor.HostRole, Source: "");
+
     /// <param name="recorded">The result of the previous comparison.</param>
     /// <exception cref="StoreUnavailableException">The store is unavailable.</exception>
     public async ValueTask NoteAsync(
@@ -55,7 +55,7 @@ internal sealed class DoorPasswords(
     {
         var keys = await Task.Run(() => PasswordHasher.HashFor(user, password, options.Iterations));
         var kept = new ImportedUser(0, user.LocalPart, user.DomainName, keys, ForeignHash: null);
-        using var audit = new AuditScope(keeper, "user.password", user.Tenant, user.Address, user.Id);
+        using var audit = new AuditScope(Keeper, "user.password", user.Tenant, user.Address, user.Id);
         await moving.ChangeAsync(domain, [Folded.LocalPart(user.LocalPart)], Decide, CancellationToken.None);
 
         LoginChange Decide(StoredLogin login) => login.Id == user.Id && !login.IsManaged

@@ -129,6 +129,8 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
         Assert.StartsWith(WrongPassword, Reply(ann, "second guess"), StringComparison.Ordinal);
         Assert.StartsWith(Unavailable, Reply(ann, Dovecot.Password), StringComparison.Ordinal);
         Assert.Empty(site.Logins(ann));
+        string doctor = Tool.Try(Programs.MailCluster, null, "doctor", "--config", node.Configuration).Output;
+        Assert.Equal(3, doctor.Split("The old server is ready for logins").Length - 1);
         node.Admin("domain", "remove", DomainOf(ann), "--with-users", "--yes");
         Until.True(() => Greeting() == usual, "the greeting is the usual one again");
 

@@ -7,6 +7,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using MailCluster.Integration.Support;
 using MailCluster.Testing;
+using MailCluster.Testing.Dns;
 using Xunit;
 
 namespace MailCluster.Integration.Migration.Doors;
@@ -25,6 +26,7 @@ public sealed class DoorSite : IDisposable
 
     private readonly Workplace _old = new();
     private readonly Workplace _workplace = new();
+    private readonly LoopbackDns _dns = new();
     private int _domains;
 
     public DoorSite()
@@ -88,7 +90,11 @@ public sealed class DoorSite : IDisposable
               "MaxConnectionsPerUser": {{SessionsPerUserMax}} }
             """);
         settings.Root["Sieve"] = JsonNode.Parse("""{ "Bindings": [{ "Name": "sieve", "Endpoint": "[::1]:0" }] }""");
-        settings.Root["Outbound"] = new JsonObject { ["AuthorityFile"] = _old.File("own-cert.pem") };
+        settings.Root["Outbound"] = new JsonObject
+        {
+            ["AuthorityFile"] = _old.File("own-cert.pem"),
+            ["Resolvers"] = new JsonArray(_dns.EndPoint.ToString()),
+        };
         return settings;
     }
 
@@ -153,6 +159,7 @@ public sealed class DoorSite : IDisposable
     {
         Running.Dispose();
         Old.Dispose();
+        _dns.Dispose();
         _workplace.Dispose();
         _old.Dispose();
     }
