@@ -159,7 +159,7 @@ public sealed class DoorSite : IDisposable
     {
         Running.Dispose();
         Old.Dispose();
-        _dns.Dispose();
+        _dns.DisposeAsync().AsTask().GetAwaiter().GetResult();
         _workplace.Dispose();
         _old.Dispose();
     }
