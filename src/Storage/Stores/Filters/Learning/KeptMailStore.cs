@@ -25,10 +25,13 @@ internal sealed class KeptMailStore(ISqlEngine engine)
         + "AND lower(k.name) IN ('junk', '$junk') AND ((m.keywords >> k.id) & 1) = 1)";
 
     // A number is the time at which the message entered its folder. Removed messages have negative numbers.
+    // Mail from before the end of a user's import is left out, because another server has sorted it.
     private const string Candidates =
-        "SELECT m.mailbox, m.body, m.octets FROM (SELECT mailbox, number, body, octets, folder, flags, keywords "
-        + "FROM message WHERE mailbox = $1 AND number > 0 AND number <= $2 ORDER BY number DESC LIMIT 300) m "
+        "SELECT m.mailbox, m.body, m.octets FROM (SELECT mailbox, number, body, octets, folder, flags, keywords, "
+        + "internal_date FROM message WHERE mailbox = $1 AND number > 0 AND number <= $2 "
+        + "ORDER BY number DESC LIMIT 300) m "
         + $"WHERE {IsKept} AND NOT EXISTS (SELECT 1 FROM junk_lesson l WHERE l.mailbox = $1 AND l.body = m.body) "
+        + "AND NOT EXISTS (SELECT 1 FROM old_mail_import i WHERE i.mailbox = $1 AND i.ends >= m.internal_date) "
         + "ORDER BY m.number DESC LIMIT $3";
 
     private const string Add =
