@@ -21,12 +21,14 @@ internal sealed class AnswerScanner(long textMax)
     private long _text;
     private long _literals;
 
-    /// <summary>The number after the last "{" while only digits have followed.</summary>
+    /// <summary>The number after a "{" while only digits have followed.</summary>
     private long _number = NoNumber;
 
-    /// <summary>The size of the literal that begins if the line ends now.</summary>
+    /// <summary>The size of the literal that begins after this line.</summary>
     private long _announced = NoNumber;
 
+    private bool _isQuoted;
+    private bool _isEscaped;
     private long _literalRest;
     private bool _isInFetch;
 
@@ -78,7 +80,8 @@ internal sealed class AnswerScanner(long textMax)
 
         if (next == '\n')
         {
-            return AcceptsLineEnd();
+            // MailKit lets a quoted string go on, so the next line would not begin a response.
+            return !_isQuoted && AcceptsLineEnd();
         }
 
         if (_startLength < _start.Length)
@@ -86,35 +89,41 @@ internal sealed class AnswerScanner(long textMax)
             _start[_startLength++] = next;
         }
 
-        ReadAnnouncement(next);
+        ReadToken(next);
         return true;
     }
 
-    private void ReadAnnouncement(byte next)
+    private void ReadToken(byte next)
     {
-        if (next == '{')
+        if (_announced != NoNumber)
         {
-            _number = 0;
+            // MailKit ignores the rest of the line too.
+            return;
+        }
+
+        if (_isQuoted)
+        {
+            _isQuoted = _isEscaped || next != '"';
+            _isEscaped = !_isEscaped && next == '\\';
         }
         else if (_number != NoNumber && char.IsAsciiDigit((char)next))
         {
             _number = Math.Min((_number * 10) + next - '0', int.MaxValue);
         }
-        else if (_number != NoNumber && next == '}')
+        else if (_number > 0 || (_number == 0 && next == '}'))
         {
             _announced = _number;
-            _number = NoNumber;
         }
-        else if (next is not ((byte)'\r' or (byte)'+'))
+        else
         {
-            _number = NoNumber;
-            _announced = next == ' ' ? _announced : NoNumber;
+            _isQuoted = next == '"';
+            _number = next == '{' ? 0 : NoNumber;
         }
     }
 
     private bool AcceptsLineEnd()
     {
-        var announced = _announced;
+        var announced = _announced == NoNumber ? _number : _announced;
         _announced = NoNumber;
         _number = NoNumber;
         if (announced == NoNumber)

@@ -1,4 +1,6 @@
+using System.Net.Sockets;
 using MailCluster.Admin.Migration.OldMail;
+using MailCluster.Import.Imap;
 using MailKit.Security;
 
 namespace MailCluster.Import.OldMail;
@@ -13,12 +15,12 @@ internal sealed class OldMailFault(OldMailProblem problem) : Exception(problem.T
     {
         OldMailFault own => own.Problem,
         SourceFault { RetryAfter: not null } => OldMailProblem.Throttled,
-        SourceFault { InnerException: { } cause } when Imap.ImapPacing.IsTemporary(cause) => OldMailProblem.Throttled,
+        SourceFault { InnerException: { } cause } when ImapPacing.IsTemporary(cause) => OldMailProblem.Throttled,
         SourceFault { InnerException: AuthenticationException } => OldMailProblem.LoginRefused,
 
         // MailKit throws the latter if STARTTLS is not offered.
         SourceFault { InnerException: SslHandshakeException or NotSupportedException } => OldMailProblem.Certificate,
-        SourceFault { InnerException: IOException or System.Net.Sockets.SocketException } => OldMailProblem.Unreachable,
+        SourceFault { InnerException: IOException or SocketException } => OldMailProblem.Unreachable,
         SourceFault { InnerException: TimeoutException } => OldMailProblem.Timeout,
         SourceFault or FolderFault => OldMailProblem.BadAnswer,
         _ => null,

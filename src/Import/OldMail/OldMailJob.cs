@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using MailCluster.Actors.Jobs;
 using MailCluster.Admin.Migration.OldMail;
 using MailCluster.Storage.Stores.Migration;
@@ -127,13 +128,29 @@ internal sealed class OldMailJob(
         {
             var mayRun = _turns.Count < options.RunningMax && !_turns.Exists(turn => turn.Row.Mailbox == due.Mailbox)
                 && _turns.Count(turn => turn.Row.Tenant == due.Tenant) < PerTenantMax;
-            if (mayRun && await store.ClaimAsync(due, stop) is { } password)
+            if (mayRun && await ClaimAsync(due, stop) is { } password)
             {
                 var row = due with { Turn = due.Turn + 1 };
                 var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
                 var turn = new OldMailTurn(dependencies(), row, password, log);
                 _turns.Add(new(row, end, Task.Run(() => turn.RunAsync(end.Token), CancellationToken.None)));
             }
+        }
+    }
+
+    /// <summary>A damaged password ends its import, which would otherwise stay ahead of all others.</summary>
+    private async Task<string?> ClaimAsync(OldMailRow row, CancellationToken stop)
+    {
+        try
+        {
+            return await store.ClaimAsync(row, stop);
+        }
+        catch (CryptographicException)
+        {
+            _ = await store.EndAsync(
+                [row.Mailbox.Value], (long)OldMailState.Failed, (long)OldMailProblem.LoginRefused, time.GetUtcNow(),
+                stop);
+            return null;
         }
     }
 

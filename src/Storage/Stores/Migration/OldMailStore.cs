@@ -111,7 +111,7 @@ internal sealed class OldMailStore(ISqlEngine engine)
     public ValueTask<ImmutableArray<long>> ListOverdueAsync(DateTimeOffset before, CancellationToken cancel) =>
         engine.ReadAsync(
             session => session.NumbersAsync(
-                "SELECT mailbox FROM old_mail_import WHERE due < $1 AND ends < $1 LIMIT 1000",
+                "SELECT mailbox FROM old_mail_import WHERE due IS NOT NULL AND ends < $1 LIMIT 1000",
                 before.ToUnixTimeMilliseconds()),
             cancel);
 
