@@ -16,6 +16,7 @@ public sealed partial class MailboxRuleTests
         ("tenant-storage", "StorageWarnings", "TenantNotices", "WarnOfQuota"),
         ("lost-addresses", "LostAddresses", "TenantNotices", "WarnOfQuota"),
         ("repaired-messages", "MessageRenewal", "ServedNoticeSearch", "Renew"),
+        ("old-mail", "OldMailJob", "OldMailRules", "Open"),
     ];
 
     /// <summary>The other jobs of the cluster and its shards, which may run in every state.</summary>
@@ -69,7 +70,8 @@ public sealed partial class MailboxRuleTests
     private static partial Regex DefinesJob();
 
     [GeneratedRegex(@"\b(Maildrops|OpenFolders|MailboxRegion|MailboxAccess|CollectionChanges|OriginKind\.Notice"
-        + @"|TenantNotices|(DELETE FROM|UPDATE) (message|folder|collection_item|import_mark))\b")]
+        + @"|TenantNotices|OldMailDependencies"
+        + @"|(DELETE FROM|UPDATE) (message|folder|collection_item|import_mark))\b")]
     private static partial Regex ReachesMailbox();
 
     [GeneratedRegex(@"MoveState(Values)?\.(Moving|Held|Away)|user_move[^;]*state (IN \(|= |<> )\d")]
