@@ -8,7 +8,6 @@ using MailKit.Net.Imap;
 using MailKit.Net.Smtp;
 using MailKit.Security;
 using MimeKit;
-using Xunit;
 using static System.FormattableString;
 
 namespace MailCluster.Integration.Migration;
