@@ -37,8 +37,8 @@ public sealed class DovecotProxyTests : IDisposable
         scripts.Ask("LISTSCRIPTS", "OK");
 
         string sessions = node.Admin("user", "sessions", Node.User(1));
-        Assert.Matches("pop3.* ::1 ", sessions);
-        Assert.Matches("sieve.* ::1 ", sessions);
+        Assert.Contains("\tpop3\t::1\t", sessions, StringComparison.Ordinal);
+        Assert.Contains("\tsieve\t::1\t", sessions, StringComparison.Ordinal);
 
         using Dialogue guesser = Dialogue.Connect(pop3);
         guesser.Expect("+OK");
