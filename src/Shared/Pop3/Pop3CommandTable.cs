@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 using MailCluster.Shared.Pop3.Commands;
+using MailCluster.Shared.Wire;
 
 namespace MailCluster.Shared.Pop3;
 
@@ -28,15 +29,18 @@ internal static class Pop3CommandTable
         Noop.Spec,
         Rset.Spec,
         Quit.Spec,
+        Xclient.Spec,
     ];
 
     private static readonly FrozenDictionary<uint, Pop3CommandSpec> ByKey =
-        Rows.ToFrozenDictionary(row => KeyOf(System.Text.Encoding.ASCII.GetBytes(row.Verb)));
+        Rows.Remove(Xclient.Spec).ToFrozenDictionary(row => KeyOf(System.Text.Encoding.ASCII.GetBytes(row.Verb)));
 
     /// <summary>
-    /// Keywords are three or four letters in either case (RFC 1939 §3); UTF8 has a digit (RFC 6856 §2.1).
+    /// Keywords are three or four letters in either case (RFC 1939 §3); UTF8 has a digit (RFC 6856 §2.1). Only
+    /// Dovecot's XCLIENT is longer.
     /// </summary>
-    public static Pop3CommandSpec? Find(ReadOnlySpan<byte> keyword) => ByKey.GetValueOrDefault(KeyOf(keyword));
+    public static Pop3CommandSpec? Find(ReadOnlySpan<byte> keyword) =>
+        XclientFields.IsVerb(keyword) ? Xclient.Spec : ByKey.GetValueOrDefault(KeyOf(keyword));
 
     /// <summary>
     /// Packs a keyword into a number, one byte per character in upper case. Returns 0 if it cannot be a keyword.

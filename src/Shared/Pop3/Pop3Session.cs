@@ -377,7 +377,7 @@ public sealed class Pop3Session(Pop3SessionOptions options, bool isTlsActive, Ch
         var end = line.IndexOfAny((byte)' ', (byte)'\t');
         var keyword = end < 0 ? line : line[..end];
         var arguments = new Pop3Arguments(line[keyword.Length..]);
-        var row = Pop3CommandTable.Find(keyword) ?? Xclient.Find(this, keyword);
+        var row = Pop3CommandTable.Find(keyword);
         CommandName = row?.Verb ?? Pop3CommandTable.UnknownName;
         if (row is null)
         {

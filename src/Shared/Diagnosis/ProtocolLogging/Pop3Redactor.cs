@@ -1,6 +1,5 @@
 using System.Buffers;
 using MailCluster.Shared.Pop3;
-using MailCluster.Shared.Wire;
 
 namespace MailCluster.Shared.Diagnosis.ProtocolLogging;
 
@@ -15,8 +14,7 @@ internal sealed class Pop3Redactor : LineRedactor
     public override string Command(ReadOnlySpan<byte> line)
     {
         var arguments = line;
-        var keyword = TranscriptText.TakeWord(ref arguments);
-        var verb = XclientFields.IsVerb(keyword) ? XclientFields.Verb : Pop3CommandTable.Find(keyword)?.Verb;
+        var verb = Pop3CommandTable.Find(TranscriptText.TakeWord(ref arguments))?.Verb;
         var isNumeric = !arguments.ContainsAnyExcept(Numbers);
         return verb switch
         {

@@ -99,7 +99,7 @@ internal sealed class LoginNameStore(ISqlEngine engine) : ILoginNameStore
     public async ValueTask<LoginNameResult[]> CheckAsync(WantedLoginName[] wanted, CancellationToken cancel)
     {
         var plan = await engine.ReadAsync(session => PlanAsync(session, wanted), cancel).ConfigureAwait(false);
-        return Array.ConvertAll(plan, static one => one.Result);
+        return Array.ConvertAll(plan, static one => one.Verdict);
     }
 
     /// <summary>Adds the names of the users that exist. It adds none if one is taken, or is one too many.</summary>
@@ -111,7 +111,7 @@ internal sealed class LoginNameStore(ISqlEngine engine) : ILoginNameStore
         var scope = DirectoryScope.Host with { Domains = [.. domains.Select(static one => one.Id.Value).Distinct()] };
         var plan = await engine.ChangeAsync(scope, session => InsertAsync(session, wanted), static _ => default, cancel)
             .ConfigureAwait(false);
-        return Array.ConvertAll(plan, static one => one.Result);
+        return Array.ConvertAll(plan, static one => one.Verdict);
     }
 
     public Task<DirectoryChange> RemoveAsync(string name, AccountRecord user, CancellationToken cancel) =>
@@ -136,8 +136,8 @@ internal sealed class LoginNameStore(ISqlEngine engine) : ILoginNameStore
     private static async ValueTask<Planned[]> InsertAsync(ISqlSession session, WantedLoginName[] wanted)
     {
         var plan = await PlanAsync(session, wanted).ConfigureAwait(false);
-        var added = Array.FindAll(plan, static one => one.Result == LoginNameResult.Added);
-        if (added is [] || plan.Any(static one => one.Result is LoginNameResult.Taken or LoginNameResult.TooMany))
+        var added = Array.FindAll(plan, static one => one.Verdict == LoginNameResult.Added);
+        if (added is [] || plan.Any(static one => one.Verdict is LoginNameResult.Taken or LoginNameResult.TooMany))
         {
             return plan;
         }
@@ -148,7 +148,7 @@ internal sealed class LoginNameStore(ISqlEngine engine) : ILoginNameStore
         foreach (var (one, count) in added.Zip(counts))
         {
             // An import of settings does not wait for the host's scope, and may just have taken the name.
-            one.Result = count == 0 ? LoginNameResult.Taken : one.Result;
+            one.Verdict = count == 0 ? LoginNameResult.Taken : one.Verdict;
             var address = $"{one.Wanted.LocalPart}@{one.Wanted.Domain!.Name}";
             DirectorySession.Announce(session, ChangeNotice.Of(new AccountId(one.Account), address, Topics.Directory));
         }
@@ -193,15 +193,15 @@ internal sealed class LoginNameStore(ISqlEngine engine) : ILoginNameStore
             one.Account = account;
             if (holders.TryGetValue(one.Wanted.Name, out var holder))
             {
-                one.Result = holder == account ? LoginNameResult.Present : LoginNameResult.Taken;
+                one.Verdict = holder == account ? LoginNameResult.Present : LoginNameResult.Taken;
             }
             else if (++names > LoginNameText.PerUserMax)
             {
-                one.Result = LoginNameResult.TooMany;
+                one.Verdict = LoginNameResult.TooMany;
             }
             else
             {
-                one.Result = account == 0 ? LoginNameResult.NoUser : LoginNameResult.Added;
+                one.Verdict = account == 0 ? LoginNameResult.NoUser : LoginNameResult.Added;
             }
         }
     }
@@ -212,6 +212,6 @@ internal sealed class LoginNameStore(ISqlEngine engine) : ILoginNameStore
 
         public long Account { get; set; }
 
-        public LoginNameResult Result { get; set; }
+        public LoginNameResult Verdict { get; set; }
     }
 }
