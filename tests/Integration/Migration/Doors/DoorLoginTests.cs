@@ -115,6 +115,9 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
         NodeSettings settings = site.Settings(workplace);
         settings.Root["Accounts"] =
             JsonNode.Parse("""{ "MaxLogonFailuresPerSource": 2, "MaxLogonDelay": "00:00:00" }""");
+
+        // The command "doctor" takes the node's port from the configuration.
+        settings.Root["Http"]!["Endpoint"] = FreePort.OnLoopback().ToString();
         using Node node = Node.Start(settings);
         string usual = Greeting();
         string ann = site.AddMovingUser(node, site.Servers);

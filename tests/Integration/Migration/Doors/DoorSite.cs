@@ -186,6 +186,7 @@ public sealed class DoorSite : IDisposable
         login_trusted_networks = 127.0.0.1
         haproxy_trusted_networks = 127.0.0.1
         auth_failure_delay = 0
+        imap_idle_notify_interval = 0
         auth_username_chars =
         mail_plugins = zlib
         protocol imap {
