@@ -17,6 +17,9 @@ public sealed record DirectoryImport(
     /// <summary>If true, everything is validated but nothing is written.</summary>
     public bool IsDryRun { get; init; }
 
+    /// <summary>The state of the new users.</summary>
+    internal MoveState Move { get; init; }
+
     /// <summary>If set, every domain must already belong to this tenant. No domain is created.</summary>
     internal Shared.TenantId? ConfinedTo { get; init; }
 

@@ -59,6 +59,11 @@ internal sealed class ImportUsersCommand
         Description = "Skips users and aliases that already exist, instead of refusing the file",
     };
 
+    private readonly Option<bool> _startMove = new("--start-move")
+    {
+        Description = "Adds the users as moving, so that a door never lets them into their empty mailbox here",
+    };
+
     private readonly Option<bool> _update = new("--update-moving")
     {
         Description = "Carries the changed passwords and locks of users who are still moving, unless they were changed "
@@ -91,7 +96,7 @@ internal sealed class ImportUsersCommand
             "users", "Imports users with their existing passwords, and aliases; imports nothing if any line is invalid")
         {
             made._path, made._format, made._aliases, made._domain, made._scheme, made._tenant, made._skip,
-            made._update, made._otherNames, made._loginNames, made._dryRun, made._json,
+            made._startMove, made._update, made._otherNames, made._loginNames, made._dryRun, made._json,
         };
         made._access.AddTo(command);
         made._target.AddTo(command);
@@ -166,7 +171,10 @@ internal sealed class ImportUsersCommand
         var users = WithKeys(list.Users, clear, _target.ScramIterations(arguments), cancellationToken);
         var isDryRun = arguments.GetValue(_dryRun);
         var import = new NewImport(
-            users, list.Aliases, arguments.GetValue(_tenant), arguments.GetValue(_skip), isDryRun);
+            users, list.Aliases, arguments.GetValue(_tenant), arguments.GetValue(_skip), isDryRun)
+        {
+            StartsMove = arguments.GetValue(_startMove),
+        };
         var result = await ImportAsync(client, list, import, arguments.GetValue(_update), cancellationToken);
         if (names is not null && result.Faults.Count == 0)
         {

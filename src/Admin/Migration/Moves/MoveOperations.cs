@@ -15,6 +15,9 @@ internal sealed class MoveOperations(
 {
     public const int UsersMax = 1000;
 
+    /// <summary>The state with which a move to this server begins.</summary>
+    public const MoveState FirstState = MoveState.Moving;
+
     private const int RowsPerCommit = 200;
 
     public Task<Outcome<MoveView>> FindAsync(Caller caller, string address, CancellationToken cancel) =>

@@ -67,6 +67,10 @@ public sealed record NewImport(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Moving { get; init; }
 
+    [Description("Gives the new users the state moving, in the same commit. Only for the host, without an export")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool StartsMove { get; init; }
+
     /// <summary>True if an administrator has typed the users in the console.</summary>
     internal bool IsTyped { get; init; }
 }

@@ -8,6 +8,7 @@ using MailCluster.Admin.Accounts.Aliases;
 using MailCluster.Admin.Accounts.Tenants;
 using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Admin.Migration.Exports;
+using MailCluster.Admin.Migration.Moves;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Terms.Plans;
 using MailCluster.Frontend.Admin;
@@ -36,6 +37,11 @@ internal sealed class ImportOperations(
         if ((caller.Require(Permission.ChangeTenant) ?? ExportFields.Check(import.Export)) is { } denied)
         {
             return denied;
+        }
+
+        if (import.StartsMove && caller.Require(Permission.ChangeHost) is { } hostOnly)
+        {
+            return hostOnly;
         }
 
         if (!caller.IsHost)
@@ -83,6 +89,7 @@ internal sealed class ImportOperations(
                 OnAdded = (domain, changes) => added[TenantOf(domain)].AddRange(changes),
                 Export = import.Export is null ? null : new(import.Export, import.WithRights, import.Moving),
                 IsFromOtherServer = !import.IsTyped,
+                Move = import.StartsMove ? MoveOperations.FirstState : default,
                 KeepsExisting = import.KeepsExisting,
                 IsDryRun = import.DryRun || faults.Count > 0,
             },

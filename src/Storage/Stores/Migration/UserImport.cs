@@ -29,6 +29,12 @@ internal static class UserImport
         WHERE domain = (SELECT id FROM domain WHERE folded = $1) AND folded = $2
         """;
 
+    private const string AddMoves = """
+        INSERT INTO user_move (mailbox, state)
+        SELECT id, $3 FROM account WHERE domain = (SELECT id FROM domain WHERE folded = $1) AND folded = ANY ($2)
+        ON CONFLICT DO NOTHING
+        """;
+
     private const string AddRecovery = """
         INSERT INTO recovery_address (owner, address, holder)
         SELECT a.id, $3, coalesce((SELECT coalesce(h.permanent_id, h.id) FROM account h
@@ -126,9 +132,25 @@ internal static class UserImport
             }
 
             await WriteSettingsAsync(session, plan).ConfigureAwait(false);
+            await WriteMovesAsync(session, plan, import.Move).ConfigureAwait(false);
         }
 
         return result;
+    }
+
+    private static async ValueTask WriteMovesAsync(ISqlSession session, ImportPlan plan, MoveState state)
+    {
+        if (state == MoveState.None)
+        {
+            return;
+        }
+
+        foreach (var domain in plan.Domains)
+        {
+            string[] names = [.. domain.NewUsers.Select(static user => Folded.LocalPart(user.LocalPart))];
+            var folded = Folded.Domain(domain.Record?.Name ?? domain.Name);
+            _ = await session.RunAsync(AddMoves, folded, names, (long)state).ConfigureAwait(false);
+        }
     }
 
     /// <summary>Runs when all users exist, because one may have the recovery address of another.</summary>

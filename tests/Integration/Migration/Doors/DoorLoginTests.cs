@@ -95,6 +95,23 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
     }
 
     [Fact]
+    public void A_name_that_becomes_a_moving_user_reconnects_to_the_old_server_and_others_keep_their_state()
+    {
+        string ann = site.AddMovingUser();
+        string bob = $"bob@{DomainOf(ann)}";
+        Node.Admin("move", "finish", ann);
+        using Workplace files = new();
+        string users = files.Write("users", $"{ann}:{{PLAIN}}not used::::::\n{bob}:{{PLAIN}}not used::::::\n");
+        using Dialogue imap = site.OpenImap(bob);
+
+        Node.Admin("import", "users", users, "--skip-existing", "--start-move");
+
+        imap.ExpectEnd();
+        Assert.Contains("SNIPPET", site.LogIn(bob), StringComparison.Ordinal);
+        Assert.Contains("OBJECTID", site.LogIn(ann, StalePassword), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_door_is_not_removed_by_mistake_while_users_need_it()
     {
         string ann = site.AddMovingUser();

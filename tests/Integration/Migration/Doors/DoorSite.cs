@@ -105,8 +105,7 @@ public sealed class DoorSite : IDisposable
     {
         string domain = $"old{Interlocked.Increment(ref _domains)}.test";
         string users = _workplace.Write($"{domain}.users", $"ann@{domain}:{{PLAIN}}{StalePassword}::::::\n");
-        node.Admin("import", "users", users, "--tenant", domain);
-        node.Admin("move", "start", domain);
+        node.Admin("import", "users", users, "--tenant", domain, "--start-move");
         node.Admin(["door", "set", domain, .. door]);
         return $"ann@{domain}";
     }
