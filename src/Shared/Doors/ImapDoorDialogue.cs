@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text;
 
 namespace MailCluster.Shared.Doors;
 
@@ -72,9 +73,19 @@ internal sealed class ImapDoorDialogue(Door door, DoorServer server, DoorLogin? 
     private IEnumerable<DoorStep> LogIn(DoorLogin login)
     {
         var id = SendsClientAddress && Has("ID") ? IdCommand(login) : "";
-        if (!Has("AUTH=PLAIN"))
+        if (!Has("AUTH=PLAIN") && Ascii.IsValid(login.Password))
         {
             yield return Command($"LOGIN {Quote(login.User)} {Quote(login.Password)}", id);
+        }
+        else if (!Has("AUTH=PLAIN"))
+        {
+            // Only a literal may have 8-bit data (RFC 3501 §4.3).
+            var size = Encoding.UTF8.GetByteCount(login.Password);
+            yield return Command(FormattableString.Invariant($"LOGIN {Quote(login.User)} {{{size}}}"), id);
+            if (Begins(Reply[^1], "+"))
+            {
+                yield return new DoorStep.Ask($"{login.Password}\r\n", IsComplete);
+            }
         }
         else if (Has("SASL-IR"))
         {

@@ -57,6 +57,13 @@ public sealed class DoorDialogueTests
     }
 
     [Fact]
+    public void A_server_without_sasl_gets_a_password_with_umlauts_as_a_literal() => Assert.Equal(
+        "mc LOGIN \"ann\" {7}\r\nGrüße\r\n",
+        Play(
+            Login with { Password = "Grüße" }, "imaps://old.test", "* OK [CAPABILITY IMAP4rev1]", "+ go on",
+            "mc OK [CAPABILITY IMAP4rev1]").Sent);
+
+    [Fact]
     public void A_server_without_initial_responses_gets_the_password_after_its_prompt()
     {
         var (result, sent) = Play(
@@ -126,11 +133,14 @@ public sealed class DoorDialogueTests
         Assert.Equal(["fileinto"], ((string[])["fileinto", "body", "VERSION"]).Where(offer.AllowsSieve));
     }
 
+    private static (DoorResult Conclusion, string Sent) Play(string url, params string[] lines) =>
+        Play(Login, url, lines);
+
     /// <summary>Runs a login against a server that sends these lines, and requires that all are read.</summary>
-    private static (DoorResult Conclusion, string Sent) Play(string url, params string[] lines)
+    private static (DoorResult Conclusion, string Sent) Play(DoorLogin login, string url, params string[] lines)
     {
         Assert.True(DoorServer.TryParse(url.Split(':')[0].TrimEnd('s'), url, out var server));
-        var dialogue = DoorDialogue.For(new(server, null, null), server, Login, Mark);
+        var dialogue = DoorDialogue.For(new(server, null, null), server, login, Mark);
         Queue<string> replies = new(lines);
         string sent = "";
         foreach (var ask in dialogue.Run().OfType<DoorStep.Ask>())

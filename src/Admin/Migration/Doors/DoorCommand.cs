@@ -36,6 +36,10 @@ internal static class DoorCommand
 
             Print(terminal, view!);
             terminal.Line(Invariant($"Domains whose logins now pass this door: {domains.Count:N0}."));
+            if (!arguments.GetValue(force))
+            {
+                RequireWorking(view!);
+            }
         });
     }
 
@@ -115,10 +119,7 @@ internal static class DoorCommand
         {
             var view = await CheckAsync(client, arguments.GetRequiredValue(domain), cancel);
             json.PrintOr(arguments, view, DoorJson.Default.DoorCheckView, () => Print(terminal, view));
-            if (view.Servers.Any(static server => server.Problem is not null))
-            {
-                throw new CommandException(ExitCode.Refused, "Some logins of this domain fail temporarily.");
-            }
+            RequireWorking(view);
         });
     }
 
@@ -144,6 +145,14 @@ internal static class DoorCommand
 
             terminal.Line(Invariant($"Domains that now have no door: {domains.Count:N0}."));
         });
+    }
+
+    private static void RequireWorking(DoorCheckView view)
+    {
+        if (view.Servers.Any(static server => server.Problem is not null))
+        {
+            throw new CommandException(ExitCode.Refused, "Logins through this door fail temporarily.");
+        }
     }
 
     private static void Print(Terminal terminal, DoorCheckView view)

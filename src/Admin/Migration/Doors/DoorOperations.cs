@@ -54,7 +54,7 @@ internal sealed class DoorOperations(
             return Refusal.Upgrading(upgrading);
         }
 
-        var results = await ProbeAsync(caller, door.Value, cancel);
+        var results = await ProbeAsync(door.Value, cancel);
         foreach (var (server, result) in results)
         {
             if (result.Verdict == DoorVerdict.Loop || (result.Verdict != DoorVerdict.Accepted && !request.Force))
@@ -63,6 +63,7 @@ internal sealed class DoorOperations(
             }
         }
 
+        var isFirst = !use.HasAny;
         using (Audit(caller, domains.Value, door.Value))
         {
             if (!await store.SetAsync(domains.Value, door.Value, CapabilitiesOf(door.Value, results), cancel))
@@ -72,6 +73,18 @@ internal sealed class DoorOperations(
         }
 
         await use.RefreshAsync();
+        if (results.Values.Any(static result => result.Verdict != DoorVerdict.Accepted))
+        {
+            caller.Warn(
+                "The listeners announce no extension that an old server may lack. Run \"door check\" when all answer.");
+        }
+        else if (isFirst)
+        {
+            // Only now do the other nodes show the mark, and a load balancer may lead to them.
+            results = await ProbeAsync(door.Value, cancel);
+        }
+
+        WarnOfAddresses(caller, door.Value, results);
         return ViewOf(door.Value, results);
     }
 
@@ -108,7 +121,8 @@ internal sealed class DoorOperations(
                 return Refusal.NotFound("door", domain.Name);
             }
 
-            var results = await ProbeAsync(caller, door, cancel);
+            var results = await ProbeAsync(door, cancel);
+            WarnOfAddresses(caller, door, results);
             await store.LearnAsync(door, CapabilitiesOf(door, results), cancel);
             await use.RefreshAsync();
             return ViewOf(door, results);
@@ -156,12 +170,15 @@ internal sealed class DoorOperations(
                 one.Key.ToString(), one.Value.Verdict == DoorVerdict.Accepted ? null : one.Value.Detail)),
         ]);
 
-    private async Task<Dictionary<DoorServer, DoorResult>> ProbeAsync(
-        Caller caller, Door door, CancellationToken cancel)
+    private async Task<Dictionary<DoorServer, DoorResult>> ProbeAsync(Door door, CancellationToken cancel)
     {
         var outcomes = await use.WithMarkAsync(() => Task.WhenAll(
             door.Servers.Select(server => client.RunAsync(door, server, login: null, use.Mark, cancel))));
-        var results = door.Servers.Zip(outcomes.Select(static outcome => outcome.Conclusion)).ToDictionary();
+        return door.Servers.Zip(outcomes.Select(static outcome => outcome.Conclusion)).ToDictionary();
+    }
+
+    private static void WarnOfAddresses(Caller caller, Door door, Dictionary<DoorServer, DoorResult> results)
+    {
         foreach (var (server, result) in results)
         {
             if (door.ClientAddress == ClientAddressTransfer.Xclient
@@ -172,8 +189,6 @@ internal sealed class DoorOperations(
                     + "logins. Add the nodes to Dovecot's login_trusted_networks.");
             }
         }
-
-        return results;
     }
 
     private async Task<Outcome<List<DomainRecord>>> FindDomainsAsync(

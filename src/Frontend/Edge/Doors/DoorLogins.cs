@@ -26,7 +26,7 @@ internal sealed record DoorAnswer(SaslAnswer Answer, string? Detail = null)
 /// <summary>Lets the old server check the credentials of a user who still works there (decision 111).</summary>
 internal sealed class DoorLogins(
     DoorRoutes routes, DoorLoad load, DoorClient client, DoorUse use, DoorLoginStore store, DoorPasswords passwords,
-    PasswordVerifier verifier, DoorMetrics metrics, TimeProvider time)
+    PasswordVerifier verifier, DoorMetrics metrics, TrialRestore trial, TimeProvider time)
 {
     private const string Smtp = "smtp";
 
@@ -37,7 +37,7 @@ internal sealed class DoorLogins(
 
     /// <summary>Returns null if the login is checked here.</summary>
     /// <param name="describe">Adds the client's addresses to the credentials.</param>
-    /// <param name="gone">Is cancelled when the client has disconnected.</param>
+    /// <param name="gone">Ends the wait for a held user when the client has disconnected.</param>
     public async ValueTask<DoorAnswer?> AskAsync(
         string protocol, SaslStep.Question question, Func<SaslStep.CheckPassword, DoorLogin> describe,
         CancellationToken gone)
@@ -93,16 +93,21 @@ internal sealed class DoorLogins(
             return null;
         }
 
+        if (trial.IsOn && protocol != Smtp)
+        {
+            return DoorAnswer.Unavailable("a trial restore does not open the mailboxes of the old server");
+        }
+
         var since = time.GetTimestamp();
         while (route is not null)
         {
             if (route.Account is null)
             {
-                return await PassAsync(protocol, route, login, gone).ConfigureAwait(false);
+                return await PassAsync(protocol, route, login).ConfigureAwait(false);
             }
 
             if (MayAskNow(route.Account.Move, protocol)
-                && await PassAsync(protocol, route, login, gone).ConfigureAwait(false) is { } answer)
+                && await PassAsync(protocol, route, login).ConfigureAwait(false) is { } answer)
             {
                 return answer;
             }
@@ -145,17 +150,35 @@ internal sealed class DoorLogins(
         }
 
         var answer = await verifier.CheckAsync(question, CancellationToken.None).ConfigureAwait(false);
-        return answer is SaslAnswer.Unavailable or SaslAnswer.PasswordAccepted { Identity.AppPassword: not null };
+        if (answer is SaslAnswer.Unavailable)
+        {
+            throw new StoreUnavailableException("The user's app passwords cannot be checked now.");
+        }
+
+        return answer is SaslAnswer.PasswordAccepted { Identity.AppPassword: not null };
     }
 
     /// <summary>Returns null if the store shows that the login must not be passed on now.</summary>
-    private async Task<DoorAnswer?> PassAsync(string protocol, DoorRoute route, DoorLogin login, CancellationToken gone)
+    private async Task<DoorAnswer?> PassAsync(string protocol, DoorRoute route, DoorLogin login)
     {
         if (route.Door.ServerFor(protocol) is not { } server)
         {
             return DoorAnswer.Unavailable("the door has no server for this protocol");
         }
 
+        var answer = await PassAsync(protocol, route, server, login).ConfigureAwait(false);
+        if (protocol == Smtp && answer is { Answer: SaslAnswer.PasswordRefused } && route.Door.Pop3 is { } pop3)
+        {
+            // The old server may allow this user only POP3.
+            var second = await PassAsync(protocol, route, pop3, login).ConfigureAwait(false);
+            return second is { Answer: SaslAnswer.PasswordAccepted } ? second : answer;
+        }
+
+        return answer;
+    }
+
+    private async Task<DoorAnswer?> PassAsync(string protocol, DoorRoute route, DoorServer server, DoorLogin login)
+    {
         var slot = load.TryTake(route.Door, server, route.Id, login);
         if (slot is null)
         {
@@ -168,14 +191,15 @@ internal sealed class DoorLogins(
         try
         {
             // The slot is counted before this read. So either a hold finds the slot, or the read finds the hold.
-            var (mayPass, user, stranger) = await ConfirmAsync(protocol, route).ConfigureAwait(false);
+            var (mayPass, user, stranger) = await ConfirmAsync(protocol, route, login.User).ConfigureAwait(false);
             if (!mayPass)
             {
                 return null;
             }
 
-            var (result, connection) =
-                await client.RunAsync(route.Door, server, login, use.Mark, gone).ConfigureAwait(false);
+            // A refusal comes late, and must count even if a guesser has disconnected after some silence.
+            var (result, connection) = await client.RunAsync(
+                route.Door, server, login, use.Mark, CancellationToken.None).ConfigureAwait(false);
             passage = connection is null ? null : new(connection, result, slot);
             slot.EndLogin();
             load.Note(server, result);
@@ -211,7 +235,7 @@ internal sealed class DoorLogins(
         : DoorAnswer.Unavailable($"{server}: {result.Detail}", isExcused: false);
 
     private async ValueTask<(bool MayPass, DoorUser? User, DoorStranger? Stranger)> ConfirmAsync(
-        string protocol, DoorRoute route)
+        string protocol, DoorRoute route, string name)
     {
         if (route.Account is { } account)
         {
@@ -220,7 +244,7 @@ internal sealed class DoorLogins(
         }
 
         // The old server may still know a user who was renamed or removed here.
-        var stranger = await store.FindAsync(route.Domain, route.Name.LocalPart, CancellationToken.None)
+        var stranger = await store.FindAsync(route.Domain, route.Name.LocalPart, name, CancellationToken.None)
             .ConfigureAwait(false);
         return (stranger is { IsKnown: false }, null, stranger);
     }

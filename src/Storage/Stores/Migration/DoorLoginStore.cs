@@ -37,6 +37,7 @@ internal sealed class DoorLoginStore(ISqlEngine engine)
             CASE WHEN EXISTS (SELECT 1 FROM alias l WHERE l.domain = $2 AND l.folded = $3)
                 OR EXISTS (SELECT 1 FROM account a WHERE a.domain = $2 AND a.folded = $3)
                 OR EXISTS (SELECT 1 FROM account a WHERE a.domain = 0 - $2 AND a.folded > $4 AND a.folded < $5)
+                OR EXISTS (SELECT 1 FROM login_name n WHERE n.name = $6)
             THEN 1 ELSE 0 END
         FROM tenant t WHERE t.id = $1
         """;
@@ -52,13 +53,16 @@ internal sealed class DoorLoginStore(ISqlEngine engine)
     }
 
     /// <param name="folded">The name's local part. A removed user has it with "/" and the id appended.</param>
+    /// <param name="typed">The name as the client has sent it, which may be a removed user's login name.</param>
     /// <returns>Null if the tenant no longer exists.</returns>
-    public ValueTask<DoorStranger?> FindAsync(DomainRecord domain, string folded, CancellationToken cancel) =>
+    public ValueTask<DoorStranger?> FindAsync(
+        DomainRecord domain, string folded, string typed, CancellationToken cancel) =>
         engine.ReadAsync(
             session => session.FindAsync(
                 FindStranger,
                 static row => new DoorStranger(row.Text(0), (UserSwitches)row.Number(1), row.Number(2) != 0),
-                domain.Tenant.Value, domain.Id.Value, folded, $"{folded}/", $"{folded}0"),
+                domain.Tenant.Value, domain.Id.Value, folded, $"{folded}/", $"{folded}0",
+                LoginNameText.Fold(typed) ?? ""),
             cancel);
 
     /// <param name="version">The account's credential version that was compared.</param>

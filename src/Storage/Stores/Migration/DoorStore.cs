@@ -64,6 +64,7 @@ internal sealed class DoorStore(ISqlEngine engine)
 
                 _ = await session.RunAsync(Add, id, door.Stored, "", NoneOf(door.Pop3), NoneOf(door.Sieve))
                     .ConfigureAwait(false);
+                await InheritAsync(session, door, domains[0].Door).ConfigureAwait(false);
                 _ = await LearnAsync(session, door, learned).ConfigureAwait(false);
                 _ = await session.RunAsync(Link, IdsOf(domains), id).ConfigureAwait(false);
                 _ = await session.RunAsync(RemoveUnused).ConfigureAwait(false);
@@ -119,6 +120,24 @@ internal sealed class DoorStore(ISqlEngine engine)
 
     private static DoorCapabilities ReadCapabilities(ISqlRow row) =>
         new(LinesOf(row.TextOrNull(0)), LinesOf(row.TextOrNull(1)), LinesOf(row.TextOrNull(2)));
+
+    /// <summary>Other settings make another row, whose servers keep their lists if they do not answer now.</summary>
+    private static async ValueTask InheritAsync(ISqlSession session, Door door, string? previous)
+    {
+        if (previous is null)
+        {
+            return;
+        }
+
+        var old = Door.FromStored(previous);
+        var lists = await session.FindAsync(
+            "SELECT imap_capabilities, pop3_capabilities, sieve_capabilities FROM door WHERE id = $1",
+            ReadCapabilities, IdOf(old)).ConfigureAwait(false);
+        var same = new DoorCapabilities(
+            old.Imap == door.Imap ? lists?.Imap : null, old.Pop3 == door.Pop3 ? lists?.Pop3 : null,
+            old.Sieve == door.Sieve ? lists?.Sieve : null);
+        _ = await LearnAsync(session, door, same).ConfigureAwait(false);
+    }
 
     private static ValueTask<int> LearnAsync(ISqlSession session, Door door, DoorCapabilities learned) =>
         session.RunAsync(Learn, IdOf(door), TextOf(learned.Imap), TextOf(learned.Pop3), TextOf(learned.Sieve));

@@ -68,6 +68,50 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
     }
 
     [Fact]
+    public void A_user_who_may_use_only_pop3_at_the_old_server_can_send()
+    {
+        string domain = DomainOf(site.AddMovingUser());
+        using Workplace files = new();
+        string users = files.Write("users", $"poponly@{domain}:{{PLAIN}}not used::::::\n");
+        Node.Admin("import", "users", users, "--start-move");
+        AssertReply(WrongPassword, $"poponly@{domain}", Pop3Password);
+
+        using Dialogue smtp = Dialogue.Smtp(Node.Endpoint("submissions"), tls: true);
+
+        smtp.Ask($"AUTH PLAIN {Plain($"poponly@{domain}", Pop3Password)}", "235");
+    }
+
+    [Fact]
+    public void A_removed_user_does_not_pass_under_a_login_name()
+    {
+        string ann = site.AddMovingUser();
+        Node.Admin("login-name", "add", ann, "web12p3");
+        Node.Admin("login-name", "default-domain", DomainOf(ann));
+        AssertReply(Accepted, "web12p3");
+
+        Node.Admin("user", "remove", ann, "--yes");
+
+        AssertReply(WrongPassword, "web12p3");
+        AssertReply(Accepted, "web12p4");
+    }
+
+    [Fact]
+    public void A_trial_restore_does_not_open_the_mailbox_at_the_old_server()
+    {
+        using Workplace workplace = new();
+        NodeSettings settings = site.Settings(workplace);
+        settings.Root["Restore"] = new JsonObject { ["Trial"] = true };
+        using Node node = Node.Start(settings);
+        string ann = site.AddMovingUser(node, site.Servers);
+
+        (Dialogue imap, string reply) = TryImap(node, ann);
+
+        imap.Dispose();
+        Assert.StartsWith(Unavailable, reply, StringComparison.Ordinal);
+        Assert.Empty(site.Logins(ann));
+    }
+
+    [Fact]
     public void An_app_password_from_here_is_never_sent_to_the_old_server()
     {
         string ann = site.AddMovingUser();
@@ -146,7 +190,12 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
         }
 
         Assert.StartsWith(WrongPassword, Reply(ann, "first guess"), StringComparison.Ordinal);
-        Assert.StartsWith(WrongPassword, Reply(ann, "second guess"), StringComparison.Ordinal);
+        (Dialogue impatient, _) = TryImap(node, $"broken@{DomainOf(ann)}");
+        impatient.SendLine($"b LOGIN {ann} \"second guess\"");
+        impatient.Dispose();
+        Until.True(
+            () => node.LogUpToNow().Split("refused by the old server").Length == 3,
+            "the guess of a client that has not waited for the reply is counted");
         Assert.StartsWith(Unavailable, Reply(ann, Dovecot.Password), StringComparison.Ordinal);
         Assert.Empty(site.Logins(ann));
         string doctor = Tool.Try(Programs.MailCluster, null, "doctor", "--config", node.Configuration).Output;
@@ -232,10 +281,12 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
         AssertReply(Accepted, healthy);
 
         Assert.DoesNotContain(waiting, imap => imap.HasInput);
-        waiting.ForEach(imap => imap.Dispose());
-        Until.True(
-            () => site.DoorOf(ann).GetProperty("passedSessions").GetInt32() == 0, "the logins end with their clients",
-            TimeSpan.FromSeconds(20));
+        hanging.Stop();
+        foreach (Dialogue imap in waiting)
+        {
+            imap.Expect(Unavailable);
+            imap.Dispose();
+        }
     }
 
     private static string[] DoorTo(Node node)

@@ -21,6 +21,9 @@ public sealed class DoorSite : IDisposable
     /// <summary>The password that the users have here. The one at Dovecot has changed since.</summary>
     public const string StalePassword = "an older password";
 
+    /// <summary>Dovecot accepts this password too, but only for POP3.</summary>
+    public const string Pop3Password = "only-for-pop3";
+
     public const string CertificateName = "imap.provider.test";
     public const int SessionsPerUserMax = 3;
 
@@ -198,6 +201,10 @@ public sealed class DoorSite : IDisposable
           driver = static
           args = nopassword=y nologin=y code=temp_fail
           username_filter = broken*
+        }
+        passdb {
+          driver = passwd-file
+          args = username_format=%n@%s {{_old.Write("by-service", $"poponly@pop3:{{PLAIN}}{Pop3Password}\n")}}
         }
         service anvil {
           unix_listener anvil-auth-penalty {
