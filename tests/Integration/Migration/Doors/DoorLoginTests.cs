@@ -85,7 +85,7 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
     public void A_removed_user_does_not_pass_under_a_login_name()
     {
         string ann = site.AddMovingUser();
-        Node.Admin("login-name", "add", ann, "web12p3");
+        Node.Admin("login-name", "add", "web12p3", ann);
         Node.Admin("login-name", "default-domain", DomainOf(ann));
         AssertReply(Accepted, "web12p3");
 
@@ -190,18 +190,17 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
         }
 
         Assert.StartsWith(WrongPassword, Reply(ann, "first guess"), StringComparison.Ordinal);
-        (Dialogue impatient, _) = TryImap(node, $"broken@{DomainOf(ann)}");
-        impatient.SendLine($"b LOGIN {ann} \"second guess\"");
-        impatient.Dispose();
-        Until.True(
-            () => node.LogUpToNow().Split("refused by the old server").Length == 3,
-            "the guess of a client that has not waited for the reply is counted");
+        int logged = CountRefusals();
+        BeginLogin(node, ann, "second guess").Dispose();
+        Until.True(() => CountRefusals() > logged, "the guess of a client that has not waited for its reply counts");
         Assert.StartsWith(Unavailable, Reply(ann, Dovecot.Password), StringComparison.Ordinal);
         Assert.Empty(site.Logins(ann));
         string doctor = Tool.Try(Programs.MailCluster, null, "doctor", "--config", node.Configuration).Output;
         Assert.Equal(3, doctor.Split("The old server is ready for logins").Length - 1);
         node.Admin("domain", "remove", DomainOf(ann), "--with-users", "--yes");
         Until.True(() => Greeting() == usual, "the greeting is the usual one again");
+
+        int CountRefusals() => node.LogUpToNow().Split("refused by the old server").Length - 1;
 
         string Greeting()
         {
@@ -274,7 +273,7 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
         Node.WaitForLog($"Cannot pass logins on to imaps://127.0.0.1:{port}");
         using TcpListener hanging = new(IPAddress.Loopback, port);
         hanging.Start();
-        List<Dialogue> waiting = [.. Enumerable.Range(0, 2).Select(_ => BeginLogin(ann))];
+        List<Dialogue> waiting = [.. Enumerable.Range(0, 2).Select(_ => BeginLogin(Node, ann))];
         Until.True(() => site.DoorOf(ann).GetProperty("passedSessions").GetInt32() == 2, "two logins are waiting");
 
         AssertReply(Unavailable, ann);
@@ -302,14 +301,6 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
 
     private void AssertReply(string start, string user, string password = Dovecot.Password) =>
         Assert.StartsWith(start, site.LogIn(user, password), StringComparison.Ordinal);
-
-    private Dialogue BeginLogin(string user)
-    {
-        Dialogue imap = Dialogue.Connect(Listener(Node, "imaps"), tls: true);
-        imap.Expect("* OK");
-        imap.SendLine($"a LOGIN {user} {Dovecot.Password}");
-        return imap;
-    }
 
     /// <summary>Returns the reply to a refused login, or else the one to the message.</summary>
     private string Submit(string user, string password)

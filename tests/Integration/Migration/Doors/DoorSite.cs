@@ -61,12 +61,19 @@ public sealed class DoorSite : IDisposable
 
     internal static IPEndPoint Listener(Node node, string name) => node.Endpoint(name, ipv6: true);
 
-    /// <summary>Sends LOGIN, and returns the connection and the reply.</summary>
-    internal static (Dialogue Imap, string Reply) TryImap(Node node, string user, string password = Dovecot.Password)
+    /// <summary>Sends LOGIN, and does not read the reply.</summary>
+    internal static Dialogue BeginLogin(Node node, string user, string password = Dovecot.Password)
     {
         Dialogue imap = Dialogue.Connect(Listener(node, "imaps"), tls: true);
         imap.Expect("* OK");
         imap.SendLine($"a LOGIN \"{user}\" \"{password}\"");
+        return imap;
+    }
+
+    /// <summary>Sends LOGIN, and returns the connection and the reply.</summary>
+    internal static (Dialogue Imap, string Reply) TryImap(Node node, string user, string password = Dovecot.Password)
+    {
+        Dialogue imap = BeginLogin(node, user, password);
         return (imap, ReadTo(imap, "a")[^1]);
     }
 

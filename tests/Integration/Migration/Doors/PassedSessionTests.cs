@@ -194,9 +194,7 @@ public sealed class PassedSessionTests(DoorSite site) : IClassFixture<DoorSite>
         Until.True(() => site.DoorOf(ann).GetProperty("passedSessions").GetInt32() == 0, "Dovecot has closed");
         Assert.False(Directory.Exists(Path.Combine(site.Old.Maildir(ann), ".Late")));
 
-        using Dialogue waiting = Dialogue.Connect(Listener(Node, "imaps"), tls: true);
-        waiting.Expect("* OK");
-        waiting.SendLine($"a LOGIN {ann} {Dovecot.Password}");
+        using Dialogue waiting = BeginLogin(Node, ann);
         Node.Admin("move", "finish", ann);
         Assert.Contains("OBJECTID", waiting.Expect("a OK"), StringComparison.Ordinal);
     }
