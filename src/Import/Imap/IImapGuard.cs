@@ -24,6 +24,9 @@ internal interface IImapGuard
     /// <summary>Checks the server's bytes before they are parsed. It throws to end the connection.</summary>
     void Inspect(ReadOnlySpan<byte> received);
 
+    /// <summary>Counts a folder that the client keeps until the connection ends. It throws to end that.</summary>
+    void NoteFolder(string name);
+
     /// <summary>Throws if the server lists too many folders.</summary>
     void CheckFolders(int count);
 }

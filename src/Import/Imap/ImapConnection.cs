@@ -67,9 +67,16 @@ internal sealed class ImapConnection(ImapServer server, ImapCredentials login, I
         _client = null;
     }
 
-    /// <summary>Verifies certificates without the downloads that a certificate can ask for.</summary>
     private sealed class GuardedClient(ImapPacing pacing, IImapGuard guard) : ImapClient(pacing)
     {
+        /// <summary>MailKit calls this for every folder that any answer mentions, and for each of its parents.</summary>
+        protected override ImapFolder CreateImapFolder(ImapFolderConstructorArgs args)
+        {
+            guard.NoteFolder(args.FullName);
+            return base.CreateImapFolder(args);
+        }
+
+        /// <summary>Verifies certificates without the downloads that a certificate can ask for.</summary>
         protected override SslClientAuthenticationOptions GetSslClientAuthenticationOptions(
             string host, RemoteCertificateValidationCallback remoteCertificateValidationCallback)
         {

@@ -126,6 +126,12 @@ internal sealed class ImapRetries(
             return false;
         }
 
+        // A provider bans an address that repeats a wrong password, and all tenants share that of the node.
+        if (fault is AuthenticationException && limits.Guard is not null)
+        {
+            return false;
+        }
+
         // Login failures are retried too: a restarting server may accept connections before logins work.
         return IsOfConnection(fault) || fault is AuthenticationException || ImapPacing.IsTokenExpired(fault);
     }

@@ -17,11 +17,16 @@ internal sealed class OldServerGuard(
     private const int TextBytesMin = 1024 * 1024;
     private const int TextBytesPerFolder = 1024;
 
+    /// <summary>Allows for the parents of folders, and for subscriptions to folders that no longer exist.</summary>
+    private const int SpareFolders = 2000;
+
     private static readonly TimeSpan ConnectTimeMax = TimeSpan.FromSeconds(15);
 
     private AnswerScanner? _scanner;
     private ITimer? _deadline;
     private WaitScope _wait;
+    private int _folders;
+    private long _nameLengths;
     private volatile Stream? _stream;
     private volatile Exception? _fault;
 
@@ -30,6 +35,8 @@ internal sealed class OldServerGuard(
     public SslClientAuthenticationOptions Tls => tls;
 
     public bool HasLoggedIn { get; private set; }
+
+    private long TextBytesMax => Math.Max(TextBytesMin, (long)options.FoldersMax * TextBytesPerFolder);
 
     public void Dispose()
     {
@@ -54,7 +61,9 @@ internal sealed class OldServerGuard(
             throw Fail(OldMailProblem.TooManyFailures);
         }
 
-        _scanner = new(Math.Max(TextBytesMin, (long)options.FoldersMax * TextBytesPerFolder));
+        _scanner = new(TextBytesMax);
+        _folders = 0;
+        _nameLengths = 0;
         NoteCommand();
         return stream;
     }
@@ -95,6 +104,18 @@ internal sealed class OldServerGuard(
         {
             throw Fail(OldMailProblem.BadAnswer);
         }
+    }
+
+    public void NoteFolder(string name)
+    {
+        _folders++;
+        _nameLengths += name.Length;
+        if (_nameLengths > TextBytesMax)
+        {
+            throw Fail(OldMailProblem.BadAnswer);
+        }
+
+        CheckFolders(_folders - SpareFolders);
     }
 
     public void CheckFolders(int count)
