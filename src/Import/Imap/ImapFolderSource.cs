@@ -45,6 +45,12 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
     /// <summary>The download of a larger message is given up, so that it cannot be opened.</summary>
     public long MessageOctetsMax { get; set; } = long.MaxValue;
 
+    /// <summary>A message is given up if the connection breaks this often during its download.</summary>
+    public int AttemptsMax { get; set; } = int.MaxValue;
+
+    /// <summary>True if the server has left messages out of the last window.</summary>
+    public bool HasOmissions => _window.HasOmissions;
+
     public long Total => count;
 
     public uint UidValidity { get; private set; }
@@ -238,7 +244,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
         if (missing[true].Any())
         {
             var uids = missing[true].Select(static message => new UniqueId(message.Uid)).ToList();
-            await InFolderAsync(folder => FetchSmallAsync(folder, uids, cancellationToken), cancellationToken);
+            await FetchSmallAsync(uids, cancellationToken);
         }
 
         foreach (var message in missing[false])
@@ -287,6 +293,22 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
         | (flags.HasFlag(MessageFlags.Flagged) ? MessageAttributes.Flagged : 0)
         | (flags.HasFlag(MessageFlags.Deleted) ? MessageAttributes.Deleted : 0)
         | (flags.HasFlag(MessageFlags.Draft) ? MessageAttributes.Draft : 0);
+
+    /// <summary>Dovecot disconnects at a damaged message, so the messages are then fetched one by one.</summary>
+    private async Task FetchSmallAsync(List<UniqueId> uids, CancellationToken cancellationToken)
+    {
+        var isAnswered =
+            await TryDownloadAsync(folder => FetchSmallAsync(folder, uids, cancellationToken), cancellationToken);
+        if (isAnswered || uids.Count == 1)
+        {
+            return;
+        }
+
+        foreach (var uid in uids.Where(uid => !_fetched.ContainsKey(uid.Id)))
+        {
+            await FetchSmallAsync([uid], cancellationToken);
+        }
+    }
 
     /// <summary>
     /// Skips messages that the server cannot read, so that one broken message does not block the rest.
@@ -356,7 +378,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
         UniqueId uid, int from, int octets, Func<Stream, Task> take, CancellationToken cancellationToken)
     {
         var isGiven = true;
-        await InFolderAsync(
+        var isAnswered = await TryDownloadAsync(
             async folder =>
             {
                 try
@@ -371,7 +393,16 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
                 }
             },
             cancellationToken);
-        return isGiven;
+        return isAnswered && isGiven;
+    }
+
+    /// <summary>Returns false if the folder can still be opened, but the download has failed too often.</summary>
+    private async Task<bool> TryDownloadAsync(Func<ImapFolder, Task> download, CancellationToken cancellationToken)
+    {
+        var attempts = 0;
+        await InFolderAsync(
+            folder => ++attempts > AttemptsMax ? Task.CompletedTask : download(folder), cancellationToken);
+        return attempts <= AttemptsMax;
     }
 
     private async Task InFolderAsync(Func<ImapFolder, Task> read, CancellationToken cancellationToken) =>

@@ -13,12 +13,16 @@ internal sealed class ImapWindow
     /// <summary>The index at which the next part probably begins.</summary>
     private int _next;
 
+    /// <summary>True if the server has left messages out of the last part.</summary>
+    public bool HasOmissions { get; private set; }
+
     /// <summary>Returns the next messages above the UID, in order. Returns none at the end of the folder.</summary>
     public async Task<List<IMessageSummary>> ListAsync(
         IMailFolder folder, uint after, MessageSummaryItems items, CancellationToken cancellationToken)
     {
         var first = after == 0 ? 0 : await FindFirstAsync(folder, after, cancellationToken);
         _next = (int)Math.Min((long)first + MessagesMax, folder.Count);
+        HasOmissions = false;
         if (first >= _next)
         {
             return [];
@@ -27,11 +31,13 @@ internal sealed class ImapWindow
         var messages = await folder.FetchAsync(first, _next - 1, new FetchRequest(items), cancellationToken);
 
         // The server may add flag changes of other messages to its answer.
-        return
+        List<IMessageSummary> listed =
         [
             .. messages.Where(each => each.Index >= first && each.Index < _next && each.UniqueId.Id > after)
                 .DistinctBy(static each => each.UniqueId.Id).OrderBy(static each => each.UniqueId.Id),
         ];
+        HasOmissions = listed.Count < _next - first;
+        return listed;
     }
 
     /// <summary>Finds the index of the first message above the UID by bisection, after three good guesses.</summary>

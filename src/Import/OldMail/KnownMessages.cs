@@ -14,12 +14,12 @@ namespace MailCluster.Import.OldMail;
 internal sealed class KnownMessages(ImportMarkStore marks, MailboxId mailbox, string source)
 {
     /// <summary>Returns the messages with their final keys, and the folders here of those that are known.</summary>
-    public async Task<List<(SourceMessage Message, int? Folder)>> FindAsync(
+    public async Task<List<ListedMessage>> FindAsync(
         IMessageSource folder, List<SourceMessage> messages, CancellationToken cancel)
     {
         string[] keys = [.. messages.SelectMany(message => (string[])[message.Key, OwnKeyOf(message)])];
         var notes = await marks.FindNotesAsync(mailbox, keys, cancel);
-        List<(SourceMessage, int?)> found = [];
+        List<ListedMessage> found = [];
         List<MarkWrite> added = [];
         foreach (var message in messages)
         {
@@ -28,11 +28,12 @@ internal sealed class KnownMessages(ImportMarkStore marks, MailboxId mailbox, st
             var note = MessageNote.Parse(text);
             if (notes.TryGetValue(ownKey, out var own))
             {
-                found.Add((message, MessageNote.Parse(own)?.Folder ?? 0));
+                var ownNote = MessageNote.Parse(own);
+                found.Add(new(message, ownNote?.Folder ?? 0, ownNote));
             }
             else if (isTaken && (note is null || IsOf(note, folder, message)))
             {
-                found.Add((message, note?.Folder ?? 0));
+                found.Add(new(message, note?.Folder ?? 0, note));
                 if (message.GmailId is not null)
                 {
                     // The host has imported it. Its other labels must find it too.
@@ -41,7 +42,7 @@ internal sealed class KnownMessages(ImportMarkStore marks, MailboxId mailbox, st
             }
             else
             {
-                found.Add((isTaken || message.GmailId is not null ? message with { Key = ownKey } : message, null));
+                found.Add(new(isTaken || message.GmailId is not null ? message with { Key = ownKey } : message));
             }
         }
 
@@ -57,8 +58,8 @@ internal sealed class KnownMessages(ImportMarkStore marks, MailboxId mailbox, st
     private bool IsOf(MessageNote note, IMessageSource folder, SourceMessage message) =>
         note.Source == source || note.Hint == MessageNote.HintOf(folder, message);
 
-    /// <summary>A Gmail message has one key under all its labels, so the store takes it only once.</summary>
+    /// <summary>A Gmail message has one key under all its labels and logins, so the store takes it only once.</summary>
     private string OwnKeyOf(SourceMessage message) => message.GmailId is { } id
-        ? SourceKey.Of("gmail", Invariant($"{source}\n{id}"))
+        ? SourceKey.Of("gmail", Invariant($"{id}"))
         : KeyCollisions.OwnKeyOf(source, message);
 }

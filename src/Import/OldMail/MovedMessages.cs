@@ -2,6 +2,7 @@ using System.Globalization;
 using MailCluster.Import.Imap;
 using MailCluster.Import.Passes;
 using MailCluster.Shared;
+using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.Stores.Migration;
 using MailKit;
 using static System.FormattableString;
@@ -17,43 +18,50 @@ namespace MailCluster.Import.OldMail;
 internal sealed class MovedMessages(
     ImportMarkStore marks, MailboxId mailbox, string source, OldMailbox old, ImapFolderSource folder, int target)
 {
-    /// <summary>This many fit into a note.</summary>
     private const int PlacesMax = 6;
 
     private readonly List<MarkWrite> _writes = [];
+    private Dictionary<string, string?> _stored = [];
     private Dictionary<string, List<Place>> _places = [];
 
-    /// <summary>Returns the messages that are not here yet. They must have been fetched.</summary>
-    public async Task<List<SourceMessage>> LeaveOutAsync(List<SourceMessage> messages, CancellationToken cancel)
+    /// <summary>The messages that were copied from the same place, under another login name.</summary>
+    public int Unmoved { get; private set; }
+
+    /// <summary>Returns those of the fetched messages that are not here yet.</summary>
+    /// <param name="batch">Its known messages lack their places after a crash, or after an import by the host.</param>
+    public async Task<List<SourceMessage>> LeaveOutAsync(
+        List<SourceMessage> fetched, List<ListedMessage> batch, CancellationToken cancel)
     {
         if (old.Account.IsGmail)
         {
-            return messages;
+            return fetched;
         }
 
-        var notes = messages.ConvertAll(message => new MessageNote(
+        var notes = fetched.ConvertAll(message => new MessageNote(
             source, target, MessageNote.FlagsOf(message), MessageNote.HintOf(folder, message),
             folder.IdentityOf(message)));
-        string[] keys = [.. notes.Select(note => SourceKey.Of("seen", $"{source}\n{note.Hint}\n{note.Identity}"))];
-        var stored = await marks.FindNotesAsync(mailbox, keys, cancel);
-        _places = keys.Distinct().ToDictionary(static key => key, key => Place.ParseAll(stored.GetValueOrDefault(key)));
-        var empty = await FindEmptyAsync(_places.Values.SelectMany(static places => places), cancel);
-        List<SourceMessage> missing = [];
-        foreach (var (message, note, key) in messages.Zip(notes, keys))
+        var known = batch.FindAll(static each => each.Note?.Identity is not null);
+        string[] keys = [.. notes.Concat(known.Select(static each => each.Note!)).Select(KeyOf).Distinct()];
+        _stored = await marks.FindNotesAsync(mailbox, keys, cancel);
+        _places = keys.ToDictionary(static key => key, key => Place.ParseAll(_stored.GetValueOrDefault(key)));
+        foreach (var each in known)
         {
-            var places = _places[key];
-            var former = note.Identity is null ? -1 : places.FindIndex(empty.Contains);
-            if (former < 0)
+            _ = Enter(_places[KeyOf(each.Note!)], PlaceOf(each.Message));
+        }
+
+        var candidates = notes.SelectMany(note => _places[KeyOf(note)]).Where(place => place.Source == source);
+        var empty = await FindEmptyAsync(candidates.Distinct(), cancel);
+        List<SourceMessage> missing = [];
+        foreach (var (message, note) in fetched.Zip(notes))
+        {
+            if (note.Identity is not null && Recognize(_places[KeyOf(note)], PlaceOf(message), empty))
             {
-                missing.Add(message);
+                _writes.Add(new(message.Key, note.ToString()));
             }
             else
             {
-                places.RemoveAt(former);
-                _writes.Add(new(message.Key, note.ToString()));
+                missing.Add(message);
             }
-
-            places.Add(new(SourceKey.Short(folder.Path), folder.UidValidity, message.Uid));
         }
 
         return missing;
@@ -62,12 +70,54 @@ internal sealed class MovedMessages(
     /// <summary>Records the places. Call it after the messages have been stored.</summary>
     public async Task SaveAsync(CancellationToken cancel)
     {
-        _writes.AddRange(_places.Select(
-            static pair => new MarkWrite(pair.Key, string.Join(' ', pair.Value.Distinct().Take(PlacesMax)))));
+        foreach (var (key, places) in _places)
+        {
+            var note = string.Join(' ', places.Take(PlacesMax));
+            if (places.Count > 0 && note != _stored.GetValueOrDefault(key))
+            {
+                _writes.Add(new(key, note));
+            }
+        }
+
         if (_writes.Count > 0)
         {
             await marks.WriteAsync(mailbox, _writes, cancel);
         }
+    }
+
+    private static string KeyOf(MessageNote note) => SourceKey.Of("seen", $"{note.Hint}\n{note.Identity}");
+
+    /// <summary>Adds the place. Returns false if it was listed already, perhaps for another login name.</summary>
+    private static bool Enter(List<Place> places, Place own)
+    {
+        var at = places.FindIndex(
+            place => (place.Folder, place.UidValidity, place.Uid) == (own.Folder, own.UidValidity, own.Uid));
+        if (at < 0)
+        {
+            places.Add(own);
+            return true;
+        }
+
+        places[at] = places[at] with { Source = own.Source };
+        return false;
+    }
+
+    private Place PlaceOf(SourceMessage message) => new(
+        source, SourceKey.Short(folder.Path), folder.UidValidity, message.Uid,
+        message.Origin.Flags.HasFlag(MessageAttributes.Deleted));
+
+    /// <summary>Records the message's place, and returns true if the message is here.</summary>
+    private bool Recognize(List<Place> places, Place own, HashSet<Place> empty)
+    {
+        if (!Enter(places, own))
+        {
+            Unmoved++;
+            return true;
+        }
+
+        // A copy with \Deleted cannot replace the message, because any client may expunge it.
+        var former = places.Find(place => empty.Contains(place) && (own.WasDeleted || !place.WasDeleted));
+        return former is not null && places.Remove(former);
     }
 
     private static async Task<HashSet<uint>> FindPresentAsync(
@@ -114,17 +164,19 @@ internal sealed class MovedMessages(
     }
 
     /// <param name="Folder">A digest of the folder's name on the old server.</param>
-    private sealed record Place(string Folder, uint UidValidity, uint Uid)
+    /// <param name="WasDeleted">The message was copied with the flag \Deleted.</param>
+    private sealed record Place(string Source, string Folder, uint UidValidity, uint Uid, bool WasDeleted)
     {
         public static List<Place> ParseAll(string? note) =>
         [
             .. from text in note?.Split(' ') ?? []
             let parts = text.Split(':')
             select new Place(
-                parts[0], uint.Parse(parts[1], CultureInfo.InvariantCulture),
-                uint.Parse(parts[2], CultureInfo.InvariantCulture)),
+                parts[0], parts[1], uint.Parse(parts[2], CultureInfo.InvariantCulture),
+                uint.Parse(parts[3], CultureInfo.InvariantCulture), WasDeleted: parts.Length > 4),
         ];
 
-        public override string ToString() => Invariant($"{Folder}:{UidValidity}:{Uid}");
+        public override string ToString() =>
+            Invariant($"{Source}:{Folder}:{UidValidity}:{Uid}{(WasDeleted ? ":d" : "")}");
     }
 }

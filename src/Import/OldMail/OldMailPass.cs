@@ -20,8 +20,12 @@ internal sealed class OldMailPass(
     /// <summary>The keywords of a message must fit into the header of its upload.</summary>
     private const int KeywordsMax = 50;
 
+    private const int DownloadAttemptsMax = 2;
+
     private readonly string _sourceId = SourceKey.Short(source);
     private readonly Dictionary<IMessageSource, uint> _uidLimits = [];
+
+    public required bool IsLast { get; init; }
 
     /// <summary>Returns false if the turn has ended before the last folder.</summary>
     public async Task<bool> RunAsync()
@@ -93,6 +97,7 @@ internal sealed class OldMailPass(
         try
         {
             messages.MessageOctetsMax = node.Options.MessageSizeMax;
+            messages.AttemptsMax = DownloadAttemptsMax;
             return await CopyAsync(folder, messages);
         }
         catch (FolderFault)
@@ -111,31 +116,34 @@ internal sealed class OldMailPass(
         var key = KeyOf(messages);
         var uidLimit = _uidLimits.GetValueOrDefault(messages, uint.MaxValue);
         var known = new KnownMessages(node.Marks, here.Id, _sourceId);
+        if (progress.Folders[key].IsRereadDue(progress.Passes, IsLast))
+        {
+            progress.Rewind(key, folder.Name);
+        }
+
         while (true)
         {
-            var position = progress.Folders[key];
-            await messages.OpenWindowAsync(position.UidValidity, position.Uid, cancel);
-            await WorkTurn.TakeAsync();
+            await OpenWindowAsync(folder, messages);
             var window = messages.Read().TakeWhile(message => message.Uid < uidLimit).ToList();
             if (window.Count == 0)
             {
-                progress.Skipped.RemoveAll(skip => IsMended(skip, folder));
+                progress.NoteEnd(folder.Name);
                 return true;
             }
 
-            if (await FindTargetAsync(folder, position.Target) is not { } target)
+            if (await FindTargetAsync(folder, progress.Folders[key].Target) is not { } target)
             {
                 progress.Skip(folder.Name, null, OldMailSkipReason.FolderNotCreated);
                 return true;
             }
 
-            var rest = new Queue<(SourceMessage Message, int? Folder)>(await known.FindAsync(messages, window, cancel));
+            var rest = new Queue<ListedMessage>(await known.FindAsync(messages, window, cancel));
             while (rest.Count > 0)
             {
                 var batch = await TakeBatchAsync(rest);
                 await CopyAsync(folder, messages, target, batch);
-                progress.Examined += batch.Count;
-                progress.Folders[key] = new(messages.UidValidity, batch[^1].Message.Uid, target.Number);
+                progress.Folders[key] =
+                    progress.Folders[key] with { Uid = batch[^1].Message.Uid, Target = target.Number };
                 if (!await saveAsync())
                 {
                     return false;
@@ -144,13 +152,23 @@ internal sealed class OldMailPass(
         }
     }
 
-    /// <summary>A folder that has now been read to its end is no longer skipped.</summary>
-    private bool IsMended(OldMailSkip skip, SourceFolder folder)
+    private async Task OpenWindowAsync(SourceFolder folder, ImapFolderSource messages)
     {
-        var isMended = skip.Folder == folder.Name
-            && skip.Reason is OldMailSkipReason.FolderUnreadable or OldMailSkipReason.FolderNotCreated;
-        progress.SkippedCount -= isMended ? 1 : 0;
-        return isMended;
+        var key = KeyOf(messages);
+        var position = progress.Folders[key];
+        await messages.OpenWindowAsync(position.UidValidity, position.Uid, cancel);
+        await WorkTurn.TakeAsync();
+        if (messages.UidValidity != position.UidValidity)
+        {
+            progress.Rewind(key, folder.Name);
+            progress.Folders[key] = new(messages.UidValidity, Uid: 0, position.Target);
+        }
+
+        if (messages.HasOmissions)
+        {
+            progress.SkipForNow(
+                key, progress.Folders[key].Uid, new(folder.Name, null, OldMailSkipReason.FolderIncomplete));
+        }
     }
 
     private async Task<PassFolder?> FindTargetAsync(SourceFolder folder, int number)
@@ -164,8 +182,7 @@ internal sealed class OldMailPass(
     }
 
     /// <summary>Takes the messages for one upload. Near the quota, it takes only those that still fit.</summary>
-    private async Task<List<(SourceMessage Message, int? Folder)>> TakeBatchAsync(
-        Queue<(SourceMessage Message, int? Folder)> rest)
+    private async Task<List<ListedMessage>> TakeBatchAsync(Queue<ListedMessage> rest)
     {
         if (progress.Examined >= node.Options.MessagesMax)
         {
@@ -175,14 +192,14 @@ internal sealed class OldMailPass(
         var (used, limit) = await node.Quotas.ShowAsync(here.Id, cancel);
         var room = limit - used ?? long.MaxValue;
         var sizeMax = Math.Min(node.Options.MessageSizeMax, limit ?? long.MaxValue);
-        List<(SourceMessage, int?)> batch = [];
+        List<ListedMessage> batch = [];
         var uploads = 0;
         var octets = 0L;
         while (uploads < MessageUpload.MessagesMax && octets < ImportRun.BatchOctets && rest.TryPeek(out var next))
         {
             if (next.Folder is null && next.Message.Octets > sizeMax)
             {
-                next.Message = next.Message with { IsLeftOut = true };
+                next = next with { Message = next.Message with { IsLeftOut = true } };
             }
             else if (next.Folder is null)
             {
@@ -202,8 +219,7 @@ internal sealed class OldMailPass(
     }
 
     private async Task CopyAsync(
-        SourceFolder folder, ImapFolderSource messages, PassFolder target,
-        List<(SourceMessage Message, int? Folder)> batch)
+        SourceFolder folder, ImapFolderSource messages, PassFolder target, List<ListedMessage> batch)
     {
         var unknown = batch.Where(static each => each.Folder is null).Select(static each => each.Message).ToList();
         var wanted = unknown.FindAll(static message => !message.IsLeftOut);
@@ -212,7 +228,7 @@ internal sealed class OldMailPass(
         var sizes = wanted.ToDictionary(static message => message.Uid, SizeOf);
         var readable = wanted.FindAll(message => sizes[message.Uid] > 0);
         var moved = new MovedMessages(node.Marks, here.Id, _sourceId, old, messages, target.Number);
-        var missing = await moved.LeaveOutAsync(readable, cancel);
+        var missing = await moved.LeaveOutAsync(readable, batch, cancel);
 
         // The sizes in the listing are only the old server's word.
         var octets = missing.Sum(message => sizes[message.Uid]);
@@ -224,15 +240,37 @@ internal sealed class OldMailPass(
         await UploadAsync(folder, target, missing);
         await moved.SaveAsync(cancel);
 
+        var key = KeyOf(messages);
+        var counted = progress.Folders[key].Counted;
+        var uncounted = batch.FindAll(each => each.Message.Uid > counted);
+
         // Gmail shows a message again under each of its other labels.
-        var present = batch.Count(each => old.Account.IsGmail ? each.Folder == target.Number : each.Folder is not null);
-        progress.Copied += missing.Count + present;
+        var present =
+            uncounted.Count(each => old.Account.IsGmail ? each.Folder == target.Number : each.Folder is not null);
+        progress.Examined += batch.Count(each => each.Message.Uid > counted || each.Folder is null);
+        progress.Copied += missing.Count + moved.Unmoved + present;
         progress.CopiedOctets += octets;
         node.Metrics.CountCopied(missing.Count);
         foreach (var message in unknown.Where(message => sizes.GetValueOrDefault(message.Uid) == 0))
         {
-            var reason = message.IsLeftOut ? OldMailSkipReason.MessageTooLarge : OldMailSkipReason.MessageUnreadable;
-            progress.Skip(folder.Name, message.Origin.InternalDate, reason);
+            Skip(folder, key, message, isCounted: message.Uid <= counted);
+        }
+    }
+
+    private void Skip(SourceFolder folder, string key, SourceMessage message, bool isCounted)
+    {
+        var date = message.Origin.InternalDate;
+        if (!message.IsLeftOut)
+        {
+            progress.SkipForNow(key, message.Uid - 1, new(folder.Name, date, OldMailSkipReason.MessageUnreadable));
+        }
+        else if (!isCounted)
+        {
+            progress.Skip(folder.Name, date, OldMailSkipReason.MessageTooLarge);
+        }
+
+        if (!isCounted)
+        {
             node.Metrics.CountSkipped();
         }
     }

@@ -102,8 +102,11 @@ internal sealed partial class OldMailTurn(OldMailDependencies node, OldMailRow r
             }
 
             var source = $"{row.Login} at {OldServers.Parse(row.Server)}";
-            return await new OldMailPass(node, old, new(node, row.Mailbox), _progress, source, NoteBatchAsync, cancel)
-                .RunAsync();
+            var pass = new OldMailPass(node, old, new(node, row.Mailbox), _progress, source, NoteBatchAsync, cancel)
+            {
+                IsLast = _start >= _ends,
+            };
+            return await pass.RunAsync();
         }
         finally
         {
@@ -123,6 +126,7 @@ internal sealed partial class OldMailTurn(OldMailDependencies node, OldMailRow r
     {
         var isFirst = !_progress.IsCopied;
         _progress.IsCopied = true;
+        _progress.Passes++;
         _progress.Failures = 0;
         if (isFirst)
         {

@@ -109,6 +109,9 @@ internal enum OldMailSkipReason
     /// <summary>Gmail's settings hide All Mail from IMAP, so archived mail without a label is missing.</summary>
     [JsonStringEnumMemberName("allMailHidden")]
     AllMailHidden,
+
+    [JsonStringEnumMemberName("folderIncomplete")]
+    FolderIncomplete,
 }
 
 internal sealed record OldMailFolder(

@@ -3,11 +3,6 @@ using System.Text.Json.Serialization;
 
 namespace MailCluster.Admin.Migration.OldMail;
 
-/// <summary>How far a folder of the old server has been read.</summary>
-/// <param name="Uid">All messages up to this UID have been handled.</param>
-/// <param name="Target">The number of the folder here, or 0.</param>
-internal sealed record FolderPosition(uint UidValidity = 0, uint Uid = 0, int Target = 0);
-
 /// <summary>What one turn of an import passes on to the next. It is stored as JSON.</summary>
 internal sealed class OldMailProgress
 {
@@ -35,6 +30,9 @@ internal sealed class OldMailProgress
     /// <summary>One pass has read all folders.</summary>
     public bool IsCopied { get; set; }
 
+    /// <summary>The number of complete passes.</summary>
+    public int Passes { get; set; }
+
     public bool HasWarnedOfQuota { get; set; }
 
     /// <summary>The turns in a row that the old server has made fail without any progress.</summary>
@@ -53,7 +51,7 @@ internal sealed class OldMailProgress
     /// <param name="date">Null for a whole folder. Each pass finds it again, so it counts only in the first.</param>
     public void Skip(string folder, DateTimeOffset? date, OldMailSkipReason reason)
     {
-        var skip = new OldMailSkip(string.Concat(folder.EnumerateRunes().Take(NameLengthMax)), date, reason);
+        var skip = new OldMailSkip(Shorten(folder), date, reason);
         if (date is null && (Skipped.Contains(skip) || (IsCopied && Skipped.Count == NamedMax)))
         {
             return;
@@ -65,8 +63,55 @@ internal sealed class OldMailProgress
             Skipped.Add(skip);
         }
     }
+
+    /// <summary>Skips what the old server has not returned or listed, so that a later pass asks for it again.</summary>
+    /// <param name="key">The folder's key in <see cref="Folders"/>.</param>
+    /// <param name="after">The missing messages have a higher UID.</param>
+    public void SkipForNow(string key, uint after, OldMailSkip skip)
+    {
+        var before = SkippedCount;
+        Skip(skip.Folder, skip.Date, skip.Reason);
+        var position = Folders[key];
+        var gap = position.Gap ?? new FolderGap(after, Passes, 0);
+        var isNewMessage = skip.Reason == OldMailSkipReason.MessageUnreadable && after >= position.Counted;
+        Folders[key] = position with
+        {
+            Gap = gap with { After = Math.Min(gap.After, after), Skips = gap.Skips + SkippedCount - before },
+            Rereads = isNewMessage ? 0 : position.Rereads,
+        };
+    }
+
+    /// <summary>Returns to the start of the folder's gap, if it has one. Its messages are no longer skipped.</summary>
+    public void Rewind(string key, string folder)
+    {
+        var position = Folders[key];
+        if (position.Gap is not { } gap)
+        {
+            return;
+        }
+
+        Folders[key] = position with
+        {
+            Uid = gap.After, Counted = Math.Max(position.Counted, position.Uid), Gap = null,
+            Rereads = position.Rereads + 1,
+        };
+        SkippedCount -= gap.Skips;
+        _ = Unlist(folder, OldMailSkipReason.MessageUnreadable, OldMailSkipReason.FolderIncomplete);
+    }
+
+    /// <summary>A folder that has been read to its end is no longer skipped.</summary>
+    public void NoteEnd(string folder) =>
+        SkippedCount -= Unlist(folder, OldMailSkipReason.FolderUnreadable, OldMailSkipReason.FolderNotCreated);
+
+    private static string Shorten(string folder) => string.Concat(folder.EnumerateRunes().Take(NameLengthMax));
+
+    private int Unlist(string folder, params OldMailSkipReason[] reasons)
+    {
+        var name = Shorten(folder);
+        return Skipped.RemoveAll(skip => skip.Folder == name && reasons.Contains(skip.Reason));
+    }
 }
 
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(OldMailProgress))]
 internal sealed partial class OldMailProgressJson : JsonSerializerContext;

@@ -36,6 +36,7 @@ internal static class OldMailText
         OldMailSkipReason.MessageTooLarge => language.Text("The message is too large to import."),
         OldMailSkipReason.MessageUnreadable => language.Text("The old server did not return the message."),
         OldMailSkipReason.FolderUnreadable => language.Text("The old server refused to open the folder."),
+        OldMailSkipReason.FolderIncomplete => language.Text("The old server did not list all messages of the folder."),
         OldMailSkipReason.FolderNotCreated => language.Text(
             "The name of the folder is too long, or the mailbox has too many folders."),
         _ => language.Text("Gmail hides this folder from IMAP, so archived mail without a label is missing."),
