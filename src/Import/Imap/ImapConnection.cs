@@ -69,7 +69,7 @@ internal sealed class ImapConnection(ImapServer server, ImapCredentials login, I
 
     private sealed class GuardedClient(ImapPacing pacing, IImapGuard guard) : ImapClient(pacing)
     {
-        /// <summary>MailKit calls this for every folder that any answer mentions, and for each of its parents.</summary>
+        /// <summary>MailKit calls this for every new folder that any answer mentions.</summary>
         protected override ImapFolder CreateImapFolder(ImapFolderConstructorArgs args)
         {
             guard.NoteFolder(args.FullName);

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using MailCluster.Actors.Jobs;
 using MailCluster.Admin.Migration.OldMail;
+using MailCluster.Shared;
 using MailCluster.Storage.Stores.Migration;
 using Microsoft.Extensions.Logging;
 
@@ -23,6 +24,9 @@ internal sealed class OldMailJob(
     private static readonly TimeSpan Grace = TimeSpan.FromHours(6);
 
     private readonly List<RunningTurn> _turns = [];
+
+    /// <summary>The tenant that has got the latest turn.</summary>
+    private TenantId _lastTenant;
 
     private int PerTenantMax => (options.RunningMax + 1) / 2;
 
@@ -53,16 +57,22 @@ internal sealed class OldMailJob(
             await failures.DeleteExpiredAsync(stop);
         }
 
-        if (await store.FindNextDueAsync(stop) is not { } due)
+        var next = await store.FindNextDueAsync(stop);
+        var now = time.GetUtcNow();
+        if (next is not null)
         {
-            return _turns.Count == 0 ? JobStep.Done : JobStep.DoneFor(Poll);
+            await EndClosedAsync(now, stop);
         }
 
-        var now = time.GetUtcNow();
-        await EndClosedAsync(now, stop);
+        var hadNotices = await SendNoticesAsync(stop);
+        if (next is not { } due)
+        {
+            return _turns.Count == 0 && !hadNotices ? JobStep.Done : JobStep.DoneFor(Poll);
+        }
+
         if (!options.Enabled)
         {
-            return JobStep.Done;
+            return JobStep.DoneFor(CheckInterval);
         }
 
         if (due > now && _turns.Count == 0)
@@ -107,14 +117,36 @@ internal sealed class OldMailJob(
         if (!closed.IsEmpty)
         {
             _ = await store.EndAsync(
-                [.. closed], (long)OldMailState.Stopped, (long)OldMailProblem.AccountClosed, now, stop);
+                [.. closed], (long)OldMailState.Stopped, (long)OldMailProblem.AccountClosed, (long)OldMailNotice.None,
+                now, stop);
         }
 
-        var overdue = await store.ListOverdueAsync(now - Grace, stop);
+        // No last turn comes while imports are turned off.
+        var overdue = await store.ListOverdueAsync(options.Enabled ? now - Grace : now, stop);
         if (!overdue.IsEmpty)
         {
-            _ = await store.EndAsync([.. overdue], (long)OldMailState.Failed, (long)OldMailProblem.Expired, now, stop);
+            await FailAsync([.. overdue], OldMailProblem.Expired, stop);
         }
+    }
+
+    private Task<int> FailAsync(long[] mailboxes, OldMailProblem problem, CancellationToken stop) => store.EndAsync(
+        mailboxes, (long)OldMailState.Failed, (long)problem, (long)OldMailNotice.Ended, time.GetUtcNow(), stop);
+
+    /// <summary>Returns false if there were none. A crash can repeat a notice, but cannot lose it.</summary>
+    private async Task<bool> SendNoticesAsync(CancellationToken stop)
+    {
+        var rows = await store.ListWithNoticeAsync(stop);
+        foreach (var row in rows)
+        {
+            var node = dependencies();
+            var user = await node.Owners.FindAsync(row.Mailbox);
+            if (user is null || await node.Notices.SendAsync(user, OldMailNotices.Of(row)))
+            {
+                await store.ClearNoticeAsync(row, stop);
+            }
+        }
+
+        return !rows.IsEmpty;
     }
 
     private async Task StartTurnsAsync(DateTimeOffset now, CancellationToken stop)
@@ -124,12 +156,13 @@ internal sealed class OldMailJob(
             return;
         }
 
-        foreach (var due in await store.ListDueAsync(now, PerTenantMax, 2 * options.RunningMax, stop))
+        foreach (var due in await store.ListDueAsync(now, _lastTenant, PerTenantMax, 2 * options.RunningMax, stop))
         {
             var mayRun = _turns.Count < options.RunningMax && !_turns.Exists(turn => turn.Row.Mailbox == due.Mailbox)
                 && _turns.Count(turn => turn.Row.Tenant == due.Tenant) < PerTenantMax;
             if (mayRun && await ClaimAsync(due, stop) is { } password)
             {
+                _lastTenant = due.Tenant;
                 var row = due with { Turn = due.Turn + 1 };
                 var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
                 var turn = new OldMailTurn(dependencies(), row, password, log);
@@ -147,9 +180,7 @@ internal sealed class OldMailJob(
         }
         catch (CryptographicException)
         {
-            _ = await store.EndAsync(
-                [row.Mailbox.Value], (long)OldMailState.Failed, (long)OldMailProblem.LoginRefused, time.GetUtcNow(),
-                stop);
+            await FailAsync([row.Mailbox.Value], OldMailProblem.LoginRefused, stop);
             return null;
         }
     }

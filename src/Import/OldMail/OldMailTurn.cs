@@ -1,6 +1,5 @@
 using MailCluster.Actors;
 using MailCluster.Actors.Storage;
-using MailCluster.Admin.Access.Recovery;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Migration.OldMail;
 using MailCluster.Import.Imap;
@@ -16,7 +15,10 @@ internal sealed partial class OldMailTurn(OldMailDependencies node, OldMailRow r
     /// <summary>The import ends after this many turns in a row that the old server has made fail.</summary>
     private const int FailuresMax = 3;
 
-    /// <summary>After this time, the turn ends with its next batch, so that waiting imports get theirs.</summary>
+    /// <summary>
+    /// After this time, the turn ends with its next batch, so that waiting imports get theirs. The time begins with the
+    /// first batch, because each turn first looks into all the folders that are done.
+    /// </summary>
     private static readonly TimeSpan Length = TimeSpan.FromMinutes(5);
 
     private static readonly TimeSpan LengthMax = TimeSpan.FromMinutes(30);
@@ -25,10 +27,9 @@ internal sealed partial class OldMailTurn(OldMailDependencies node, OldMailRow r
     private readonly OldMailProgress _progress = OldMailProgress.Parse(row.Progress);
     private readonly DateTimeOffset _start = node.Time.GetUtcNow();
     private DateTimeOffset _ends = row.Ends;
+    private DateTimeOffset? _firstBatch;
 
     private DateTimeOffset Now => node.Time.GetUtcNow();
-
-    private OldMailNotices Notices => new(row.Server, _progress);
 
     private OldMailState Working => _progress.IsCopied ? OldMailState.Following : OldMailState.Copying;
 
@@ -64,7 +65,7 @@ internal sealed partial class OldMailTurn(OldMailDependencies node, OldMailRow r
         }
         else
         {
-            _ = await SaveAsync(Working, null, Now, cancel);
+            _ = await SaveAsync(Working, null, Now, OldMailNotice.None, cancel);
         }
     }
 
@@ -118,7 +119,8 @@ internal sealed partial class OldMailTurn(OldMailDependencies node, OldMailRow r
             _ = await FindUserAsync();
             _progress.Failures = 0;
             (_progress.DayEnd, _progress.DayBytes) = account.Downloads;
-            return await SaveAsync(Working, null, row.Due, cancel) && Now - _start < Length;
+            _firstBatch ??= Now;
+            return await SaveAsync(Working, null, row.Due, OldMailNotice.None, cancel) && Now - _firstBatch < Length;
         }
     }
 
@@ -140,10 +142,8 @@ internal sealed partial class OldMailTurn(OldMailDependencies node, OldMailRow r
             return;
         }
 
-        if (await SaveAsync(OldMailState.Following, null, After(node.Options.FollowInterval), cancel) && isFirst)
-        {
-            await NotifyAsync(Notices.Copied(_ends));
-        }
+        var notice = isFirst ? OldMailNotice.Copied : OldMailNotice.None;
+        _ = await SaveAsync(OldMailState.Following, null, After(node.Options.FollowInterval), notice, cancel);
     }
 
     private async Task FailAsync(OldMailProblem problem, TimeSpan? retryAfter, CancellationToken cancel)
@@ -172,10 +172,8 @@ internal sealed partial class OldMailTurn(OldMailDependencies node, OldMailRow r
         var pause = problem == OldMailProblem.Unavailable ? UnavailablePause : node.Options.FollowInterval;
         var warns = problem == OldMailProblem.MailboxFull && !_progress.HasWarnedOfQuota;
         _progress.HasWarnedOfQuota |= warns;
-        if (await SaveAsync(OldMailState.Paused, problem, After(retryAfter ?? pause), cancel) && warns)
-        {
-            await NotifyAsync(Notices.Full());
-        }
+        var notice = warns ? OldMailNotice.Full : OldMailNotice.None;
+        _ = await SaveAsync(OldMailState.Paused, problem, After(retryAfter ?? pause), notice, cancel);
     }
 
     private bool IsFinal(OldMailProblem problem) => problem switch
@@ -192,34 +190,24 @@ internal sealed partial class OldMailTurn(OldMailDependencies node, OldMailRow r
     private async Task EndAsync(OldMailState state, OldMailProblem? problem, CancellationToken cancel)
     {
         _ends = Now;
-        if (!await SaveAsync(state, problem, null, cancel))
+        var notice = state == OldMailState.Stopped ? OldMailNotice.None : OldMailNotice.Ended;
+        if (await SaveAsync(state, problem, null, notice, cancel))
         {
-            return;
-        }
-
-        Ended(log, row.Address, row.Server, problem?.ToString() ?? "Finished", _progress.Copied);
-        if (state != OldMailState.Stopped)
-        {
-            await NotifyAsync(problem is { } reason ? Notices.Failed(reason) : Notices.Finished());
+            Ended(log, row.Address, row.Server, problem?.ToString() ?? "Finished", _progress.Copied);
         }
     }
 
+    /// <param name="notice">It is stored with the state that it reports, and the job sends it.</param>
     private Task<bool> SaveAsync(
-        OldMailState state, OldMailProblem? problem, DateTimeOffset? due, CancellationToken cancel) =>
+        OldMailState state, OldMailProblem? problem, DateTimeOffset? due, OldMailNotice notice,
+        CancellationToken cancel) =>
         node.Store.SaveAsync(
             row with
             {
                 State = (long)state, Problem = (long?)problem, Ends = _ends, Due = due, Progress = _progress.ToJson(),
+                Notice = (long)notice,
             },
             cancel);
-
-    private async Task NotifyAsync(NoticeText text)
-    {
-        if (await node.Owners.FindAsync(row.Mailbox) is { } user)
-        {
-            _ = await node.Notices.SendAsync(user, text);
-        }
-    }
 
     [LoggerMessage(4330, LogLevel.Information, "This node is copying the old mail of {User} from {Server}.")]
     private static partial void Copying(ILogger log, string user, string server);

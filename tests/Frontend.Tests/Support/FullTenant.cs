@@ -236,7 +236,7 @@ internal sealed record FullTenant(string Name, string AppPassword)
             $"INSERT INTO user_lock SELECT id, 'Pay.', 4000000000000 FROM account WHERE folded = 'dee' AND {OfTenant}",
             $"INSERT INTO user_throttle SELECT id, '192.0.2.7', 0, 1 FROM account WHERE folded = 'dee' AND {OfTenant}",
             $"INSERT INTO user_download SELECT id, 1, 1 FROM account WHERE folded = 'dee' AND {OfTenant}",
-            "INSERT INTO old_mail_import SELECT id, 'imap.far.test', 'dee', NULL, 4, NULL, 1, 1, NULL, 1, '{}' "
+            "INSERT INTO old_mail_import SELECT id, 'imap.far.test', 'dee', NULL, 4, NULL, 1, 1, NULL, 1, '{}', 0 "
                 + $"FROM account WHERE folded = 'dee' AND {OfTenant}",
             "INSERT INTO tenant_throttle SELECT id, 5, 1 FROM tenant WHERE name = $1",
             "INSERT INTO tenant_lock SELECT id, 'Pay.', 4000000000000 FROM tenant WHERE name = $1",

@@ -1,27 +1,50 @@
 using MailCluster.Admin.Access.Recovery;
 using MailCluster.Shared.Translations;
+using MailCluster.Storage.Stores.Migration;
 
 namespace MailCluster.Admin.Migration.OldMail;
+
+/// <summary>The numbers are stored.</summary>
+internal enum OldMailNotice
+{
+    None,
+    Copied,
+    Full,
+    Ended,
+}
 
 /// <summary>Writes the messages that tell a user how the import has gone.</summary>
 /// <param name="source">The old server.</param>
 internal sealed class OldMailNotices(string source, OldMailProgress progress)
 {
-    public NoticeText Copied(DateTimeOffset ends) => language => (
+    /// <summary>Returns the text of the notice that the import's user has yet to get.</summary>
+    public static NoticeText Of(OldMailRow row)
+    {
+        var texts = new OldMailNotices(row.Server, OldMailProgress.Parse(row.Progress));
+        return (OldMailNotice)row.Notice switch
+        {
+            OldMailNotice.Copied => texts.Copied(row.Ends),
+            OldMailNotice.Full => texts.Full(),
+            _ when row.Problem is { } problem => texts.Failed((OldMailProblem)problem),
+            _ => texts.Finished(),
+        };
+    }
+
+    private NoticeText Copied(DateTimeOffset ends) => language => (
         language.Text("Your old mail has been copied"),
         [
             .. Figures(language),
             language.Paragraph("New mail is still fetched from there until {date}.", language.Date(ends)),
         ]);
 
-    public NoticeText Full() => language => (
+    private NoticeText Full() => language => (
         language.Text("The import of your old mail is paused"),
         [OldMailText.Of(OldMailProblem.MailboxFull, language), .. Figures(language)]);
 
-    public NoticeText Finished() => language => (
+    private NoticeText Finished() => language => (
         language.Text("The import of your old mail is finished"), [.. Figures(language), Farewell(language)]);
 
-    public NoticeText Failed(OldMailProblem problem) => language => (
+    private NoticeText Failed(OldMailProblem problem) => language => (
         language.Text("The import of your old mail has ended early"),
         [OldMailText.Of(problem, language), .. Figures(language), Farewell(language)]);
 

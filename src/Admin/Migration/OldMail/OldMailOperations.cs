@@ -82,7 +82,8 @@ internal sealed class OldMailOperations(
         lookup.User(caller, Permission.ChangeMailbox, address, cancel).RunAsync(async user =>
         {
             using var audit = caller.Audit("old-mail.stop", user);
-            _ = await store.EndAsync([user.Id.Value], (long)OldMailState.Stopped, null, time.GetUtcNow(), cancel);
+            _ = await store.EndAsync(
+                [user.Id.Value], (long)OldMailState.Stopped, null, (long)OldMailNotice.None, time.GetUtcNow(), cancel);
             return await ShowAsync(user, cancel);
         });
 

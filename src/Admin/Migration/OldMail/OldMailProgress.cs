@@ -112,6 +112,6 @@ internal sealed class OldMailProgress
     }
 }
 
-[JsonSourceGenerationOptions(JsonSerializerDefaults.Web, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(OldMailProgress))]
 internal sealed partial class OldMailProgressJson : JsonSerializerContext;

@@ -13,6 +13,7 @@ internal static class SwitchBits
     public const string Sharing = "128";
     public const string Visible = "256";
     public const string Jmap = "512";
+    public const string Import = "1024";
 }
 
 /// <summary>The constants of <see cref="AccountState"/>, for queries.</summary>
