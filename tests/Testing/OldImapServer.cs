@@ -47,6 +47,9 @@ public sealed class OldImapServer : IDisposable
 
     public bool IsGmail { get; init; }
 
+    /// <summary>If set, a connection begins with this line and without TLS, as on port 143.</summary>
+    public string? PlainGreeting { get; init; }
+
     public ConcurrentDictionary<string, OldFolder> Folders { get; } = new() { ["INBOX"] = new("") };
 
     /// <summary>The commands without their tags.</summary>
@@ -128,6 +131,11 @@ public sealed class OldImapServer : IDisposable
         try
         {
             client.NoDelay = true;
+            if (PlainGreeting is not null && !AwaitStartTls(client.GetStream()))
+            {
+                return;
+            }
+
             using var stream = new SslStream(client.GetStream());
             stream.AuthenticateAsServer(_certificate);
             using var input = new StreamReader(stream);
@@ -144,11 +152,30 @@ public sealed class OldImapServer : IDisposable
         }
     }
 
+    /// <summary>Returns false if the client sends anything else.</summary>
+    private bool AwaitStartTls(NetworkStream stream)
+    {
+        using var input = new StreamReader(stream, leaveOpen: true);
+        stream.Write(Encoding.ASCII.GetBytes($"{PlainGreeting}\r\n"));
+        if (input.ReadLine()?.Split(' ', 2) is not [var tag, var command])
+        {
+            return false;
+        }
+
+        Commands.Enqueue(command);
+        stream.Write(Encoding.ASCII.GetBytes($"{tag} OK done\r\n"));
+        return command == "STARTTLS";
+    }
+
     private void Converse(StreamReader input, StreamWriter output)
     {
         var capabilities = $"CAPABILITY IMAP4rev1 SASL-IR AUTH=PLAIN AUTH=LOGIN{(IsGmail ? " X-GM-EXT-1" : "")}";
-        output.WriteLine($"* OK [{capabilities}] ready");
-        output.Flush();
+        if (PlainGreeting is null)
+        {
+            output.WriteLine($"* OK [{capabilities}] ready");
+            output.Flush();
+        }
+
         OldMessage[] selected = [];
         while (input.ReadLine() is { } line)
         {

@@ -14,6 +14,7 @@ using MailCluster.Storage.Offline;
 using MailCluster.Storage.SealedPasswords;
 using MailCluster.Storage.Secrets;
 using MailCluster.Storage.Stores.Access;
+using MailCluster.Storage.Stores.Migration;
 using MailCluster.Storage.Stores.Outbound.Dkim;
 using Xunit;
 
@@ -76,6 +77,28 @@ public sealed class MasterKeyTests : IAsyncLifetime
 
         Assert.False((await FindAnnAsync()).HasPassword);
         Assert.Contains("passwords\t0\t1\t0\n", (await RunAsync("status")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_password_of_an_import_is_sealed_by_the_first_key_and_survives_a_rotation()
+    {
+        OldMailRow row;
+        await using (var plain = await _host.OpenStoreAsync())
+        {
+            await plain.Directory.AddAccountsAsync(Domain, [("ann", PasswordHasher.Hash("secret", 4096))], Cancelled);
+            var ann = (await plain.Directory.FindAccountAsync("ann", Domain, Cancelled))!;
+            row = new(
+                ann.Id.Mailbox, ann.Tenant, ann.Address, "old.test", "ann", 0, null, default, default, null, 0, "{}");
+            Assert.True(await new OldMailStore(plain.Engine).StartAsync(ann, row, "old secret", Cancelled));
+        }
+
+        await EncryptAsync();
+        Assert.Equal(0, (await RunAsync("rotate")).Code);
+
+        var status = await RunAsync("status");
+        Assert.Contains("passwords of imports\t1\t0\t0\n", status.Output, StringComparison.Ordinal);
+        await using var store = await _host.OpenStoreAsync();
+        Assert.Equal("old secret", await new OldMailStore(store.Engine).ClaimAsync(row, Cancelled));
     }
 
     [Fact]

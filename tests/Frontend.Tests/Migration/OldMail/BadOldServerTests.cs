@@ -1,7 +1,9 @@
 using System.Globalization;
+using MailCluster.Actors.Cluster;
 using MailCluster.Admin.Migration.OldMail;
 using MailCluster.Admin.Operations;
 using MailCluster.Testing;
+using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 using static MailCluster.Frontend.Tests.Migration.OldMail.OldMailNode;
 
@@ -95,6 +97,94 @@ public sealed class BadOldServerTests(SqliteOldMailNode node) : IClassFixture<Sq
         Assert.Equal(1, (await node.WaitAsync($"bob@{tenant}", OldMailState.Following)).Copied);
         Assert.DoesNotContain("because of a bug", await node.Running.LogUpToNowAsync(), StringComparison.Ordinal);
         await node.StopAsync($"bob@{tenant}");
+    }
+
+    /// <summary>MailKit keeps every folder that the server mentions, until the connection ends.</summary>
+    [Theory]
+    [InlineData("* LIST () \"/\" extra{0}")]
+    [InlineData("*  list () \"/\" extra{0}")]
+    [InlineData("* NAMESPACE ((\"extra{0}/\" \"/\")) NIL NIL")]
+    public async Task Folders_that_are_announced_with_every_answer_end_the_connection(string response)
+    {
+        using var old = new OldImapServer(node.Certificate);
+        old.Folders["INBOX"] = new("", Numbered(1));
+        old.Folders["Sent"] = old.Folders["INBOX"];
+        old.Folders["Work"] = old.Folders["INBOX"];
+        var padding = new string('x', 2000);
+        old.Intercept = (line, output) =>
+        {
+            for (var count = 0; count < 300 && line.Contains("FETCH", StringComparison.Ordinal); count++)
+            {
+                output.WriteLine(response.Replace("{0}", $"{Guid.NewGuid()}{padding}", StringComparison.Ordinal));
+            }
+
+            return false;
+        };
+
+        Assert.Equal(OldMailProblem.BadAnswer, (await node.TestAsync(await node.AddUserAsync(), LoginAt(old))).Problem);
+    }
+
+    [Fact]
+    public async Task An_import_ends_after_MessagesMax()
+    {
+        await using var own = await StartNodeAsync("Import:MessagesMax", "64");
+        var user = await own.AddUserAsync();
+        using var old = new OldImapServer(own.Certificate);
+        old.Folders["INBOX"] = new("", Numbered(65));
+
+        await own.BeginAsync(user, LoginAt(old));
+
+        var view = await own.WaitAsync(user, OldMailState.Failed);
+        Assert.Equal((OldMailProblem.TooLarge, 64), (view.Problem, view.Copied));
+    }
+
+    [Fact]
+    public async Task An_import_that_stays_throttled_ends_after_CopyTimeMax()
+    {
+        await using var own = await StartNodeAsync("Import:CopyTimeMax", "00:00:01");
+        var user = await own.AddUserAsync();
+        using var old = new OldImapServer(own.Certificate);
+        old.Intercept = static (line, output) => Refuse(line, output, "[ALERT] Account exceeded bandwidth limits.");
+
+        await own.BeginAsync(user, LoginAt(old));
+
+        Assert.Equal(OldMailProblem.Expired, (await own.WaitAsync(user, OldMailState.Failed)).Problem);
+        Assert.False(await own.HasPasswordAsync(old));
+    }
+
+    [Fact]
+    public async Task A_tenant_does_not_wait_for_the_whole_list_of_another()
+    {
+        await using var own = await StartNodeAsync("Import:RunningMax", "1");
+        var busy = await own.AddTenantAsync();
+        var user = await own.AddUserAsync();
+        using var good = new OldImapServer(own.Certificate);
+        using var stalling = new OldImapServer(own.Certificate) { Intercept = static (_, _) => true };
+        await own.BeginAsync($"ann@{busy}", LoginAt(stalling));
+        await own.BeginAsync($"bob@{busy}", LoginAt(stalling));
+        await Until.TrueAsync(() => stalling.Connections == 1);
+        await own.BeginAsync(user, LoginAt(good));
+
+        await own.StopAsync($"ann@{busy}");
+
+        await Until.TrueAsync(() => stalling.Connections == 2);
+        Assert.NotEqual(0, good.Connections);
+    }
+
+    [Fact]
+    public async Task Nothing_is_tested_or_started_before_an_upgrade_is_finished()
+    {
+        var user = await node.AddUserAsync();
+        using var old = new OldImapServer(node.Certificate);
+        var imports = ActivatorUtilities.CreateInstance<OldMailOperations>(
+            node.Running.Node.Services, new UpgradeGate(static _ => ValueTask.FromResult(false)));
+
+        var tested = await imports.TestAsync(Caller.Host, user, LoginAt(old), Cancel);
+        var started = await imports.StartAsync(Caller.Host, user, LoginAt(old), Cancel);
+
+        Assert.Contains("upgrade finish", tested.Refusal?.Detail, StringComparison.Ordinal);
+        Assert.Contains("upgrade finish", started.Refusal?.Detail, StringComparison.Ordinal);
+        Assert.False(await node.HasPasswordAsync(old));
     }
 
     [Fact]

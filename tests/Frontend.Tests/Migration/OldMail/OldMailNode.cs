@@ -27,6 +27,17 @@ public abstract class OldMailNode(bool isCluster) : ManagedNode(isCluster, hasMa
     internal static OldMailLogin LoginAt(OldImapServer server, string password = OldImapServer.Password) =>
         new(server.Endpoint.ToString(), "ann@old.test", password);
 
+    internal static OldMessage[] Numbered(int count) =>
+        [.. Enumerable.Range(1, count).Select(static id => new OldMessage(id, id))];
+
+    internal static bool IsDownload(string command) => command.Contains("BODY.PEEK[]", StringComparison.Ordinal);
+
+    internal static bool Refuse(string command, TextWriter output, string text)
+    {
+        output.WriteLine($"{command.Split(' ')[0]} NO {text}");
+        return true;
+    }
+
     internal async Task<string> AddUserAsync() => $"ann@{await AddTenantAsync()}";
 
     internal async Task<OldMailPreview> TestAsync(string user, OldMailLogin login) =>

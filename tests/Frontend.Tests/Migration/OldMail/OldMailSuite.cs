@@ -6,6 +6,7 @@ using MailCluster.Import.OldMail;
 using MailCluster.Storage.Stores;
 using MailCluster.Storage.Stores.Filters.Learning;
 using MailCluster.Testing;
+using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 using static MailCluster.Frontend.Tests.Migration.OldMail.OldMailNode;
 
@@ -21,7 +22,7 @@ public sealed class PostgresOldMailTests(PostgresOldMailNode node)
     public async Task Another_node_continues_an_import_whose_node_stops_halfway()
     {
         var user = await Node.AddUserAsync();
-        Old.Folders["INBOX"] = new("", Messages(300));
+        Old.Folders["INBOX"] = new("", Numbered(300));
         var downloads = 0;
         Old.Intercept = (command, _) => IsDownload(command) && Interlocked.Increment(ref downloads) == 3;
         await Node.BeginAsync(user, LoginAt(Old));
@@ -129,7 +130,7 @@ public abstract class OldMailSuite(OldMailNode node) : IAsyncLifetime
     public async Task Later_passes_add_new_mail_and_copies_but_not_mail_that_has_moved()
     {
         var user = await node.AddUserAsync();
-        Old.Folders["INBOX"] = new("", Messages(3));
+        Old.Folders["INBOX"] = new("", Numbered(3));
         Old.Folders["Old"] = new("", new OldMessage(1, 9));
         await node.BeginAsync(user, LoginAt(Old));
         await node.WaitAsync(user, OldMailState.Following);
@@ -149,7 +150,7 @@ public abstract class OldMailSuite(OldMailNode node) : IAsyncLifetime
     public async Task A_second_import_downloads_nothing_that_the_first_has_copied()
     {
         var user = await node.AddUserAsync();
-        Old.Folders["INBOX"] = new("", Messages(300));
+        Old.Folders["INBOX"] = new("", Numbered(300));
         await node.BeginAsync(user, LoginAt(Old));
         await node.WaitAsync(user, OldMailState.Following);
         Assert.Equal(
@@ -199,7 +200,7 @@ public abstract class OldMailSuite(OldMailNode node) : IAsyncLifetime
     {
         var user = await node.AddUserAsync();
         await node.OkAsync($"quota set {user} --storage 350000");
-        Old.Folders["INBOX"] = new("", [.. Messages(5).Select(static each => each with { Padding = 100_000 })]);
+        Old.Folders["INBOX"] = new("", [.. Numbered(5).Select(static each => each with { Padding = 100_000 })]);
         await node.BeginAsync(user, LoginAt(Old));
 
         var view = await node.WaitAsync(user, OldMailState.Paused);
@@ -225,8 +226,8 @@ public abstract class OldMailSuite(OldMailNode node) : IAsyncLifetime
 
         var view = await node.WaitAsync(user, OldMailState.Following);
         Assert.Equal(
-            ["INBOX MessageTooLarge", "INBOX MessageUnreadable", "Broken FolderUnreadable"],
-            view.Skipped.Select(skip => $"{skip.Folder} {skip.Reason}"));
+            ["Broken FolderUnreadable", "INBOX MessageTooLarge", "INBOX MessageUnreadable"],
+            view.Skipped.Select(skip => $"{skip.Folder} {skip.Reason}").Order(StringComparer.Ordinal));
         Assert.Equal(["INBOX 3 None"], await node.ListMailAsync(user));
     }
 
@@ -241,7 +242,7 @@ public abstract class OldMailSuite(OldMailNode node) : IAsyncLifetime
             session => session.ListAsync("SELECT secret FROM old_mail_import", row => row.Octets(0)), Cancel);
         Assert.DoesNotContain(OldImapServer.Password, Encoding.Latin1.GetString(stored[0]), StringComparison.Ordinal);
 
-        Old.Folders["INBOX"] = new("", Messages(1));
+        Old.Folders["INBOX"] = new("", Numbered(1));
         await ChangeImportAsync("ends = started, turn = turn + 1");
 
         Assert.Equal(1, (await node.WaitAsync(user, OldMailState.Finished)).Copied);
@@ -260,7 +261,7 @@ public abstract class OldMailSuite(OldMailNode node) : IAsyncLifetime
     public async Task Closing_the_account_deletes_the_password_while_the_server_stalls(string command)
     {
         var tenant = await node.AddTenantAsync();
-        Old.Folders["INBOX"] = new("", Messages(1));
+        Old.Folders["INBOX"] = new("", Numbered(1));
         Old.Intercept = static (line, _) => IsDownload(line);
         await node.BeginAsync($"ann@{tenant}", LoginAt(Old));
         await Until.TrueAsync(() => Old.Commands.Any(IsDownload));
@@ -270,6 +271,56 @@ public abstract class OldMailSuite(OldMailNode node) : IAsyncLifetime
 
         await Until.TrueAsync(async () => !await node.HasPasswordAsync(Old));
         Assert.Equal(1, Old.Connections);
+    }
+
+    [Fact]
+    public async Task An_import_follows_a_renamed_user_and_not_the_next_owner_of_the_address()
+    {
+        var tenant = await node.AddTenantAsync();
+        await node.BeginAsync($"ann@{tenant}", LoginAt(Old));
+        await node.WaitAsync($"ann@{tenant}", OldMailState.Following);
+
+        await node.OkAsync($"user rename ann@{tenant} lee@{tenant} --no-alias");
+        await node.OkAsync($"user add ann@{tenant} --password", Support.ManagedNode.Password);
+        Old.Folders["INBOX"] = new("", Numbered(1));
+
+        await node.WaitAsync($"lee@{tenant}", view => view.Copied == 1);
+        Assert.Equal(["INBOX 1 None"], await node.ListMailAsync($"lee@{tenant}"));
+        Assert.Empty(await node.ListMailAsync($"ann@{tenant}"));
+        Assert.True((await node.Imports.ShowAsync(Caller.Host, $"ann@{tenant}", Cancel)).IsRefused);
+    }
+
+    [Fact]
+    public async Task An_import_that_misses_its_last_turn_ends_with_a_notice()
+    {
+        var user = await node.AddUserAsync();
+        await node.BeginAsync(user, LoginAt(Old));
+        await node.WaitAsync(user, OldMailState.Following);
+
+        await ChangeImportAsync("ends = 1, due = 4000000000000, turn = turn + 1");
+
+        Assert.Equal(OldMailProblem.Expired, (await node.WaitAsync(user, OldMailState.Failed)).Problem);
+        Assert.False(await node.HasPasswordAsync(Old));
+        await node.WaitForNoticeAsync(user, "has ended early");
+    }
+
+    [Fact]
+    public async Task A_node_with_imports_turned_off_deletes_the_password_at_the_end_time()
+    {
+        var user = await node.AddUserAsync();
+        await node.BeginAsync(user, LoginAt(Old));
+        await node.WaitAsync(user, OldMailState.Following);
+        await ChangeImportAsync("due = 4000000000000, turn = turn + 1");
+        await using var off =
+            ActivatorUtilities.CreateInstance<OldMailJob>(node.Running.Node.Services, new OldMailOptions());
+
+        var step = await off.CreateJob().Batch("", Cancel);
+        Assert.True(await node.HasPasswordAsync(Old));
+        await ChangeImportAsync("ends = started");
+        await off.CreateJob().Batch("", Cancel);
+
+        Assert.False(await node.HasPasswordAsync(Old));
+        Assert.Equal(TimeSpan.FromMinutes(1), step.Wait);
     }
 
     [Fact]
@@ -301,17 +352,6 @@ public abstract class OldMailSuite(OldMailNode node) : IAsyncLifetime
         Assert.Equal(8, Old.Connections);
         await node.SqlAsync("UPDATE old_mail_failure SET since = since - 3600000 RETURNING subject");
         Assert.Null((await node.TestAsync($"ann@{tenant}", LoginAt(Old))).Problem);
-    }
-
-    protected static OldMessage[] Messages(int count) =>
-        [.. Enumerable.Range(1, count).Select(static id => new OldMessage(id, id))];
-
-    protected static bool IsDownload(string command) => command.Contains("BODY.PEEK[]", StringComparison.Ordinal);
-
-    private static bool Refuse(string command, TextWriter output, string text)
-    {
-        output.WriteLine($"{command.Split(' ')[0]} NO {text}");
-        return true;
     }
 
     /// <summary>Changes the times of the import, in place of a wait of hours or days.</summary>
