@@ -34,10 +34,10 @@ internal sealed class PolicyHost : IAsyncDisposable
 
     public Func<HttpContext, Task> Answer { get; set; } = static context => Task.CompletedTask;
 
-    /// <param name="name">The host name in the server's certificate.</param>
-    public static async Task<PolicyHost> StartAsync(string name)
+    /// <param name="names">The host names in the server's certificate.</param>
+    public static async Task<PolicyHost> StartAsync(params string[] names)
     {
-        var (authority, certificate) = Certificates(name);
+        var (authority, certificate) = Certificates(names);
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseKestrelHttpsConfiguration();
@@ -61,7 +61,7 @@ internal sealed class PolicyHost : IAsyncDisposable
         Authority.Dispose();
     }
 
-    private static (X509Certificate2 Authority, X509Certificate2 Certificate) Certificates(string name)
+    private static (X509Certificate2 Authority, X509Certificate2 Certificate) Certificates(string[] hosts)
     {
         var (from, until) = (TimeProvider.System.GetUtcNow().AddDays(-1), TimeProvider.System.GetUtcNow().AddDays(1));
         using var authorityKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -69,9 +69,9 @@ internal sealed class PolicyHost : IAsyncDisposable
         root.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
         var authority = root.CreateSelfSigned(from, until);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest("CN=" + name, key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest("CN=" + hosts[0], key, HashAlgorithmName.SHA256);
         var names = new SubjectAlternativeNameBuilder();
-        names.AddDnsName(name);
+        Array.ForEach(hosts, names.AddDnsName);
         request.CertificateExtensions.Add(names.Build());
         using var certificate = request.Create(authority, from, until, RandomNumberGenerator.GetBytes(8));
         return (authority, certificate.CopyWithPrivateKey(key));

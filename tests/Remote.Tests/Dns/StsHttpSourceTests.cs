@@ -138,20 +138,4 @@ public sealed class StsHttpSourceTests : IAsyncLifetime
         new DnsLookup(new DnsOptions { Servers = [_dns.EndPoint], Timeout = TimeSpan.FromSeconds(60) }, _measured.Dns,
             TimeProvider.System),
         time ?? TimeProvider.System);
-
-    /// <summary>A clock with a single timer, which the test fires manually.</summary>
-    private sealed class FiredTime : TimeProvider
-    {
-        private Action? _fire;
-
-        public void Fire() => _fire?.Invoke();
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            _fire = () => callback(state);
-            return System.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        }
-    }
-
-
 }
