@@ -63,6 +63,7 @@ using MailCluster.Admin.Migration.ImportPasses;
 using MailCluster.Admin.Migration.Inventories;
 using MailCluster.Admin.Migration.MailUploads;
 using MailCluster.Admin.Migration.Moves;
+using MailCluster.Admin.Migration.OldMail;
 using MailCluster.Admin.Migration.UserImports;
 using MailCluster.Admin.Outbound.Dkim;
 using MailCluster.Admin.Outbound.Feedback;
@@ -229,6 +230,8 @@ internal static class AdminFeatures
         new([typeof(DoorOperations), typeof(DoorStore), typeof(DoorLoginStore)], DoorEndpoints.Map,
             () => DoorJson.Default, DoorCommand.AddTo),
         new([typeof(MoveOperations)], MoveEndpoints.Map, () => MoveJson.Default, MoveCommand.AddTo),
+        new([typeof(OldServerOperations), typeof(OldAccountOperations)], OldMailEndpoints.Map,
+            () => OldMailJson.Default, OldMailCommand.AddTo),
         new([typeof(MovedSettingOperations), typeof(MovedCollectionOperations),
                 typeof(MovedSettingStore)], MovedDataEndpoints.Map, () => MovedDataJson.Default,
             null),

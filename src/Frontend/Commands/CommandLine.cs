@@ -5,6 +5,7 @@ using MailCluster.Admin.Commands;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Maintenance.Upgrades;
 using MailCluster.Admin.Migration.Moves;
+using MailCluster.Admin.Migration.OldMail;
 using MailCluster.Frontend.Commands.Doctor;
 using MailCluster.Frontend.Commands.Init;
 using MailCluster.Frontend.Commands.MasterKeys;
@@ -91,6 +92,7 @@ internal static class CommandLine
         admin.AddToGroup(MoveCommand.Name, MoveRunCommand.Make);
         admin.AddToGroup(MoveCommand.Name, MoveSwitchCommand.Make);
         admin.AddToGroup(MoveCommand.Name, MoveVerifyCommand.Make);
+        admin.AddToGroup(OldMailCommand.Name, OldMailListCommand.Make);
         admin.AddToGroup(
             UpgradeCommand.Name,
             (_, _) => UpgradeCheckCommand.Make(terminal, TimeProvider.System, ReleasedSettings.LoadPrevious));

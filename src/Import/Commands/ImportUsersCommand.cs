@@ -282,7 +282,7 @@ internal sealed class ImportUsersCommand
         }
     }
 
-    private static string Read(string path)
+    internal static string Read(string path)
     {
         try
         {

@@ -3,7 +3,6 @@ using MailCluster.Actors.Storage;
 using MailCluster.Admin.Migration.OldMail;
 using MailCluster.Admin.Operations;
 using MailCluster.Import.Imap;
-using MailCluster.Shared;
 using MailKit;
 using MailKit.Net.Imap;
 
@@ -12,8 +11,6 @@ namespace MailCluster.Import.OldMail;
 /// <summary>Tests a login at an old server, and measures its folders.</summary>
 internal sealed class OldMailProbe(Func<OldMailDependencies> dependencies, TimeProvider time) : IOldMailProbe
 {
-    private const int RunningMax = 16;
-    private const int RunningPerTenantMax = 4;
     private const int SizesPerFetch = 2000;
 
     /// <summary>The sum of the sizes that a server claims must not overflow.</summary>
@@ -25,8 +22,7 @@ internal sealed class OldMailProbe(Func<OldMailDependencies> dependencies, TimeP
     /// <summary>No further sizes are requested this long after the start of a test.</summary>
     private static readonly TimeSpan MeasureTimeMax = TimeSpan.FromSeconds(10);
 
-    private readonly Lock _gate = new();
-    private readonly List<TenantId> _running = [];
+    private readonly TenantSlots _slots = new(perTenantMax: 4, totalMax: 16);
 
     public Refusal? CheckServer(string server) => OldServers.Parse(server) is not null ? null : Refusal.Invalid(
         "The server", "Enter a name such as imap.example.net. A port must be 993, 143 or one from 1024.");
@@ -34,7 +30,7 @@ internal sealed class OldMailProbe(Func<OldMailDependencies> dependencies, TimeP
     public async Task<Outcome<OldMailPreview>> TestAsync(
         AccountRecord user, OldMailLogin login, CancellationToken cancel)
     {
-        if (!TryEnter(user.Tenant))
+        if (!_slots.TryEnter(user.Tenant))
         {
             return new Refusal(RefusalKind.Busy, "Too many logins are being tested", "Try again.");
         }
@@ -59,10 +55,7 @@ internal sealed class OldMailProbe(Func<OldMailDependencies> dependencies, TimeP
         }
         finally
         {
-            lock (_gate)
-            {
-                _running.Remove(user.Tenant);
-            }
+            _slots.Leave(user.Tenant);
         }
     }
 
@@ -96,20 +89,6 @@ internal sealed class OldMailProbe(Func<OldMailDependencies> dependencies, TimeP
         var last = (int)Math.Min((long)first + SizesPerFetch, folder.Count) - 1;
         var messages = await folder.FetchAsync(first, last, new FetchRequest(MessageSummaryItems.Size), cancel);
         return messages.Sum(static message => (long)(message.Size ?? 0));
-    }
-
-    private bool TryEnter(TenantId tenant)
-    {
-        lock (_gate)
-        {
-            var hasRoom = _running.Count < RunningMax && _running.Count(each => each == tenant) < RunningPerTenantMax;
-            if (hasRoom)
-            {
-                _running.Add(tenant);
-            }
-
-            return hasRoom;
-        }
     }
 
     private async Task<OldMailPreview> DescribeAsync(OldMailbox old, long start, CancellationToken cancel)

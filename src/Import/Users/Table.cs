@@ -39,7 +39,10 @@ internal sealed partial class Table
         .Select(title => (title.Line, Split(title.Text, Separator)));
 
     /// <summary>Returns null if no line names an address column.</summary>
-    public static Table? Find(string[] lines)
+    public static Table? Find(string[] lines) => Find(lines, UserColumns.Score);
+
+    /// <param name="score">Returns how many cells are known column names, or 0 if they cannot be the names.</param>
+    public static Table? Find(string[] lines, Func<string[], int> score)
     {
         var (separators, best, table) = (Separators, (Score: 0, Cells: 0), (Table?)null);
         for (var at = 0; at < Math.Min(lines.Length, TitleLinesMax); at++)
@@ -59,7 +62,7 @@ internal sealed partial class Table
             foreach (var separator in separators)
             {
                 var cells = Array.ConvertAll(Split(lines[at], separator), static cell => cell.Text);
-                var rank = (Score: UserColumns.Score(cells), Cells: cells.Length);
+                var rank = (Score: score(cells), Cells: cells.Length);
 
                 // A comment such as "# users" is not a row of column names.
                 if (rank.Score > (lines[at].TrimStart().StartsWith('#') ? 1 : 0) && rank.CompareTo(best) > 0)
@@ -71,6 +74,10 @@ internal sealed partial class Table
 
         return table;
     }
+
+    /// <summary>Spaces around an unquoted value are only alignment if other cells are padded too.</summary>
+    public bool HasOwnSpaces(Cell cell, Cell[] row) =>
+        cell.IsPadded && !Header.Any(static each => each.IsPadded) && row.Count(static each => each.IsPadded) < 2;
 
     /// <summary>Returns the non-empty rows. Reading stops at the first quoting error.</summary>
     public List<(int Line, Cell[] Cells)> ReadRows(UserList list)

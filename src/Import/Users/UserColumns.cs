@@ -97,7 +97,7 @@ internal sealed partial class UserColumns(string[] headings)
     }
 
     /// <summary>Ignores case, punctuation, remarks such as "[Required]", and the number in "Alias 2".</summary>
-    private static string NameOf(string heading)
+    public static string NameOf(string heading)
     {
         var name = string.Concat(Remark().Replace(heading, "").Where(char.IsLetterOrDigit)).ToLowerInvariant();
         var stem = name.TrimEnd("0123456789".ToCharArray());

@@ -201,9 +201,7 @@ internal sealed class UserRow(Table table, UserColumns columns, Cell[] cells, in
             return password;
         }
 
-        // Spaces around the password are only alignment if other cells are padded too.
-        if (cell.IsPadded && !table.Header.Any(static each => each.IsPadded)
-            && cells.Count(static each => each.IsPadded) < 2)
+        if (table.HasOwnSpaces(cell, cells))
         {
             list.Fault(line, $"the password of {address} has a space at its start or end; "
                 + "remove the space, or put the password in quotes if the space is part of it");

@@ -68,6 +68,13 @@ public sealed class AdminRequestTests(AdminRequestTests.Fixture fixture) : IClas
                "mark":{"key":"a","formerKey":"b"}}],"deletions":[{"number":1,"modSeq":1,"key":"k"}],
              "metadata":[{"folder":1,"name":"/private/comment","value":"YQ=="}]}
             """),
+        ("POST", $"users/{Ann}/old-mail/server", OldMailRoles.Query),
+        ("POST", $"users/{Ann}/old-mail/test", OldMailRoles.Login),
+        ("POST", $"users/{Ann}/old-mail", OldMailRoles.Login),
+        ("POST", "old-mail", """
+            {"accounts":[{"address":"ann@json.test","password":"x","oldAddress":"ann@old.test","user":"ann",
+              "server":"imap.old.test","line":2}],"dryRun":true}
+            """),
         ("POST", "imports/logins", """{"users":[{"address":"ann@json.test","suspended":true,"line":1}]}"""),
         ("POST", $"mailboxes/{Ann}/pass/corrections", """
             {"folder":1,"messages":[{"number":1,"arrived":"2026-01-01T00:00:00Z","uniqueId":"a"}]}

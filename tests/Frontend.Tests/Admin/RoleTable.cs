@@ -261,6 +261,7 @@ internal static class RoleTable
         .. LifecycleRoles.Rows,
         .. ThrottleRoles.Rows,
         .. LoginNameRoles.Rows,
+        .. OldMailRoles.Rows,
         .. PublishingRoles.Rows,
         .. PlanRoles.Rows,
         .. SwitchRoles.Rows,

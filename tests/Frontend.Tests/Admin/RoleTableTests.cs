@@ -147,6 +147,7 @@ public sealed partial class RoleTableTests(RoleTableTests.Api api) : IClassFixtu
             _node.Settings["Acme:DirectoryUrl"] = "https://ca.invalid/directory";
             _node.Settings["Web:Bindings:0:Endpoint"] = "127.0.0.1:0";
             _node.Settings["Web:Bindings:0:Tls"] = "None";
+            _node.Settings["Import:Enabled"] = "true";
             await _node.InitializeAsync();
             await ServeAsync(_node);
         }

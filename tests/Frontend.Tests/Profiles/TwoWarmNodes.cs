@@ -158,6 +158,7 @@ public sealed partial class TwoWarmNodes : IAsyncLifetime
                 ["Acme:DirectoryUrl"] = "https://ca.invalid/directory",
                 ["Web:Bindings:0:Endpoint"] = "127.0.0.1:0",
                 ["Web:Bindings:0:Tls"] = "None",
+                ["Import:Enabled"] = "true",
                 ["Jmap:Enabled"] = "true",
                 ["Jmap:AllowPlainHttp"] = "true",
                 ["Sieve:Bindings:0:Name"] = "sieve",

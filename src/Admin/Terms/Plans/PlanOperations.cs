@@ -199,6 +199,11 @@ internal sealed class PlanOperations(
             return Refusal.Upgrading(upgrading);
         }
 
+        if (await SwitchOperations.RefuseUpgradingAsync(gate, asked.On, asked.Off, cancel) is { } tooEarly)
+        {
+            return tooEarly;
+        }
+
         var isNew = false;
         using var audit = caller.Audit("plan.set", null, empty.Name);
         var change = await store.SetAsync(empty.Name, Apply, cancel);

@@ -8,6 +8,9 @@ namespace MailCluster.Admin.Terms.Switches;
 /// <summary>A switch with its name in requests and commands, and its title in the console.</summary>
 internal sealed record NamedSwitch(UserSwitches Bit, string Name, string Title)
 {
+    public const string Import = "import";
+
+    /// <summary>The import stays last, because a view leaves it out on a host without imports.</summary>
     public static readonly NamedSwitch[] All =
     [
         new(UserSwitches.Imap, "imap", "IMAP"),
@@ -20,6 +23,7 @@ internal sealed record NamedSwitch(UserSwitches Bit, string Name, string Title)
         new(UserSwitches.Sharing, "sharing", "Sharing folders, calendars and address books"),
         new(UserSwitches.Visible, "visible", "Visible to other users"),
         new(UserSwitches.Jmap, "jmap", "JMAP"),
+        new(UserSwitches.Import, Import, "Importing old mail"),
     ];
 }
 
@@ -42,7 +46,8 @@ internal sealed record SwitchesView(IReadOnlyList<SwitchView> Items);
 /// <summary>Switches that no list names stay as they are.</summary>
 internal sealed record SwitchChange(
     [property: Description(
-        "The switches to turn on: imap, pop3, smtp, sieve, dav, sending, outside-forwarding, sharing, visible, jmap")]
+        "The switches to turn on: imap, pop3, smtp, sieve, dav, sending, outside-forwarding, sharing, visible, jmap, "
+        + "import")]
     IReadOnlyList<string>? On = null,
     [property: Description("The switches to turn off")] IReadOnlyList<string>? Off = null,
     [property: Description("The switches that follow the default again")] IReadOnlyList<string>? Default = null)

@@ -1,4 +1,6 @@
+using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Migration.OldMail;
 using MailCluster.Admin.Operations;
 using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
@@ -7,10 +9,24 @@ using MailCluster.Storage.Stores.Terms;
 namespace MailCluster.Admin.Terms.Switches;
 
 /// <summary>Turns the <see cref="UserSwitches"/> on or off, for a user or as a tenant's default.</summary>
-internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store)
+internal sealed class SwitchOperations(
+    CallerDirectory lookup, SwitchStore store, OldMailOptions oldMail, UpgradeGate gate)
 {
     public const string JmapStaysOff =
         "The switch jmap stays off while imap is off. Turn it on for single users instead.";
+
+    /// <summary>The previous release would drop the switch "import" from a plan, and refuse it in an export.</summary>
+    public static async Task<Refusal?> RefuseUpgradingAsync(
+        UpgradeGate gate, IReadOnlyList<string>? on, IReadOnlyList<string>? off, CancellationToken cancel)
+    {
+        var setsImport = on?.Contains(NamedSwitch.Import) == true || off?.Contains(NamedSwitch.Import) == true;
+        if (setsImport && await gate.FindRefusalAsync("The switch import", cancel) is { } upgrading)
+        {
+            return Refusal.Upgrading(upgrading);
+        }
+
+        return null;
+    }
 
     public Task<Outcome<SwitchesView>> FindUserAsync(Caller caller, string address, CancellationToken cancel) =>
         lookup.User(caller, Permission.ReadMailbox, address, cancel).RunAsync<SwitchesView>(async user =>
@@ -30,6 +46,11 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
         lookup.User(caller, Permission.ChangeTenant, address, cancel).Validate(() => Check(change))
         .RunAsync(async user =>
         {
+            if (await RefuseUpgradingAsync(gate, change.On, change.Off, cancel) is { } upgrading)
+            {
+                return upgrading;
+            }
+
             if (user.IsContained)
             {
                 caller.Warn("The account is contained, so all is off until it is released.");
@@ -43,6 +64,11 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
         lookup.Tenant(caller, Permission.ChangeTenant, name, cancel).Validate(() => Check(change))
         .RunAsync(async tenant =>
         {
+            if (await RefuseUpgradingAsync(gate, change.On, change.Off, cancel) is { } upgrading)
+            {
+                return upgrading;
+            }
+
             using var audit = caller.Audit("tenant.switches", tenant.Id, tenant.Name);
             return Refusal.From(await SetAsync(caller, tenant.Id, null, change, audit, cancel), "tenant", name);
         });
@@ -158,8 +184,13 @@ internal sealed class SwitchOperations(CallerDirectory lookup, SwitchStore store
         false => "off",
     };
 
-    private static SwitchesView View(PartySwitches stored) =>
-        new([.. NamedSwitch.All.Select(one => View(stored, one))]);
+    /// <summary>A host without imports lists the switches that 0.9.0 listed.</summary>
+    private SwitchesView View(PartySwitches stored) => new(
+    [
+        .. from one in NamedSwitch.All
+           where oldMail.Enabled || one.Bit != UserSwitches.Import
+           select View(stored, one),
+    ]);
 
     private static SwitchView View(PartySwitches stored, NamedSwitch one)
     {

@@ -10,6 +10,7 @@ internal sealed class PartPlayer : IDisposable
 {
     private const string OnStore = " on the store of ";
     private const string WithObjects = " with an object store";
+    private const string WithImports = " with Import.Enabled";
     private const string WithoutRetries = " without retries";
     private const string OldServerName = "mx.old.test";
 
@@ -40,6 +41,11 @@ internal sealed class PartPlayer : IDisposable
         {
             string objects = Directory.CreateDirectory(_workplace.File("objects")).FullName;
             _settings.Root["Store"]!["Objects"] = new JsonObject { ["Directory"] = objects };
+        }
+
+        if (part.EndsWith(WithImports, StringComparison.Ordinal))
+        {
+            _settings.Root["Import"] = new JsonObject { ["Enabled"] = true };
         }
 
         if (part.EndsWith(WithoutRetries, StringComparison.Ordinal))

@@ -89,6 +89,7 @@ public sealed class RollingUpgradeTests
         [
             ["throttle", "set", "--user", "postmaster@example.test"], ["plan", "set", "p", "--daily-download", "1G"],
             ["login-name", "add", "web1", "postmaster@example.test"], ["login-name", "default-domain", "example.test"],
+            ["plan", "set", "p", "--off", "import"], ["user", "switches", "postmaster@example.test", "--import", "off"],
         ];
         Assert.All(
             ignoredByPrevious, call => Assert.Matches("upgrade finish", AdminCommand.Try(cluster[1], call).Output));
