@@ -65,8 +65,8 @@ spec:
           protocol: UDP
         - port: 53
           protocol: TCP
-    # Outbound mail (465 and 587 are for smart hosts), MTA-STS policies and ACME (443), and tenants' LDAP servers (389
-    # and 636). Private networks are excluded.
+    # Outbound mail (465 and 587 are for smart hosts), MTA-STS policies and ACME (443), tenants' LDAP servers (389
+    # and 636), and users' old IMAP servers (993 and 143). Private networks are excluded.
     - to:
         - ipBlock:
             cidr: 0.0.0.0/0
@@ -81,3 +81,5 @@ spec:
         - port: 443
         - port: 389
         - port: 636
+        - port: 993
+        - port: 143

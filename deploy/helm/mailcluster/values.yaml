@@ -197,7 +197,8 @@ networkPolicy:
         matchLabels:
           kubernetes.io/metadata.name: ingress-nginx
   # The destinations allowed for outbound mail (ports 25, 465 and 587), MTA-STS policies and ACME (443), and tenants' LDAP
-  # servers (389 and 636). Private networks are excluded.
+  # servers (389 and 636). With Import.Enabled, also users' old IMAP servers (993 and 143).
+  # Private networks are excluded.
   otherHosts:
     - ipBlock:
         cidr: 0.0.0.0/0

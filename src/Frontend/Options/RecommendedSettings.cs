@@ -26,6 +26,8 @@ internal static class RecommendedSettings
         new("Reports.Read", "DMARC reports, TLS reports and complaints are not read.", IsProtection: false,
             static options => options.Reports.Reads),
         new("Jmap.Enabled", "JMAP is off.", IsProtection: false, static options => options.Jmap.Enabled),
+        new("Import.Enabled", "Users cannot import their old mail themselves.", IsProtection: false,
+            static options => options.Import.Enabled),
     ];
 
     public static IEnumerable<SmtpBindingOptions> UncheckedGateways(MailClusterOptions options) =>

@@ -134,6 +134,18 @@ public sealed class ChartValueTests
         Assert.Equal(["links", port], PortsOf(Assert.Single(manifests.Of("NetworkPolicy"))["spec"]!["egress"]));
     }
 
+    [Theory]
+    [InlineData("{}", false)]
+    [InlineData("configuration: { Import: { Enabled: false } }", false)]
+    [InlineData("configuration: { Import: { Enabled: true } }", true)]
+    public async Task The_nodes_may_connect_to_IMAP_servers_only_with_imports(string values, bool expected)
+    {
+        var manifests = await Chart.RenderAsync(values);
+
+        var ports = PortsOf(Assert.Single(manifests.Of("NetworkPolicy"))["spec"]!["egress"]);
+        Assert.Equal((expected, expected), (ports.Contains("993"), ports.Contains("143")));
+    }
+
     /// <summary>An upgrade with --reuse-values has none of the values that a later chart added.</summary>
     [Fact]
     public async Task The_values_of_an_earlier_chart_give_a_node_without_web_listeners_and_master_key()

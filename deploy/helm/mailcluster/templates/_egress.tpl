@@ -43,6 +43,10 @@
     - port: 443
     - port: 389
     - port: 636
+    {{- if eq (include "mailcluster.setting" (list $ "Import" "Enabled") | lower) "true" }}
+    - port: 993
+    - port: 143
+    {{- end }}
 {{- end }}
 {{- with $policy.extraEgress }}
 {{- toYaml . | nindent 0 }}

@@ -61,7 +61,7 @@ internal static class ConfigurationTemplate
                     }
                   ]
                 },
-                // The recommended features (see junk.md, reports.md and jmap.md).
+                // The recommended features (see junk.md, reports.md, jmap.md and old-mail.md).
             {{Recommended(request.UsesRspamd ? "" : "// ")}}
                 // Delivery to remote servers. If outbound port 25 is blocked, add a smart host under "Routes".
                 "Outbound": { "Enabled": true },
