@@ -19,7 +19,7 @@ internal sealed class ConsoleServices : IServiceProvider, IDisposable
         typeof(LoginAttempts), typeof(IdentityProofs), typeof(PasswordChanges),
         typeof(Passkeys), typeof(ProviderTrips),
         typeof(WebmailApi), typeof(WebmailUsers), typeof(SenderAddresses),
-        typeof(UserFileImport),
+        typeof(UserFileImport), typeof(PreviewSeal),
     ];
 
     private readonly IServiceProvider _node;

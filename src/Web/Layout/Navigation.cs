@@ -52,6 +52,7 @@ internal static class Navigation
             new("Users", "/users") { Below = "/user" },
             new("Shared mailboxes", "/shared-mailboxes"),
             new("Groups", "/groups") { Below = "/group" },
+            new("Old mail", "/old-mail"),
         ]),
         new("Manage", "Aliases", "alias", "/aliases", ReadsTenant, "/alias"),
         new("Manage", "Usage", "chart", ReadsTenant, [new("By month", "/usage"), new("By day", "/usage/days")]),
@@ -95,7 +96,8 @@ internal static class Navigation
             [new("Shared by you", "/user/sharing"), new("Shared with you", "/user/sharing/received")]),
         new("Mailbox", "Sending", "send", "/user/sending", IsUser),
         new("Mailbox", "Client settings", "settings", "/user/clients", IsUser),
-        new("Mailbox", "Export", "download", "/user/export", IsUser),
+        new("Mailbox", "Import and export", "download", IsUser,
+            [new("Old mail", "/user/old-mail"), new("Export", "/user/export")]),
 
         new("Account", "Password", "lock", IsUser,
             [new("Password", "/account/password"), new("Recovery address", "/account/recovery")]),
@@ -144,6 +146,7 @@ internal static class Navigation
         [
             new("Removed mail", "/removed"),
             new("Plan", "/plan", Permission.ChangeHost),
+            new("Old mail", "/old-mail"),
             new("Export", "/export", Permission.ChangeMailbox),
             new("Rename", "/rename", Permission.ChangeTenant),
         ]),

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Security.Cryptography;
 using System.Text;
 using MailKit;
 using MailKit.Net.Imap;
@@ -7,7 +8,11 @@ using MailKit.Security;
 namespace MailCluster.Integration.Support;
 
 /// <param name="Flags">The flags and keywords, in alphabetical order.</param>
-internal sealed record ImapMessage(uint Uid, string Flags, DateTimeOffset Date, string Subject);
+internal sealed record ImapMessage(uint Uid, string Flags, DateTimeOffset Date, string Subject)
+{
+    /// <summary>The SHA-256 of the content, if it was asked for.</summary>
+    public string? Hash { get; init; }
+}
 
 internal sealed record ImapFolderContent(
     string Name, uint UidValidity, bool IsSubscribed, IReadOnlyList<ImapMessage> Messages);
@@ -16,12 +21,13 @@ internal sealed record ImapFolderContent(
 internal static class ImapMailbox
 {
     /// <summary>Returns the folders by name, with "/" as the hierarchy separator.</summary>
-    public static Dictionary<string, ImapFolderContent> Read(IPEndPoint imap, string user, string password)
+    public static Dictionary<string, ImapFolderContent> Read(
+        IPEndPoint imap, string user, string password, bool hashes = false)
     {
         using MemoryStream transcript = new();
         try
         {
-            return Read(imap, user, password, new ProtocolLogger(transcript, leaveOpen: true));
+            return Read(imap, user, password, hashes, new ProtocolLogger(transcript, leaveOpen: true));
         }
         catch (ImapProtocolException failure)
         {
@@ -33,7 +39,7 @@ internal static class ImapMailbox
     }
 
     private static Dictionary<string, ImapFolderContent> Read(
-        IPEndPoint imap, string user, string password, ProtocolLogger log)
+        IPEndPoint imap, string user, string password, bool hashes, ProtocolLogger log)
     {
         using ImapClient client = new(log)
         {
@@ -51,12 +57,19 @@ internal static class ImapMailbox
         {
             folder.Open(FolderAccess.ReadOnly);
             string name = folder.FullName.Replace(folder.DirectorySeparator, '/');
+            ImapMessage[] messages = [.. Messages(folder).Select(one => hashes ? WithHash(folder, one) : one)];
             found[name] = new ImapFolderContent(
-                name, folder.UidValidity, subscribed.Contains(folder.FullName), [.. Messages(folder)]);
+                name, folder.UidValidity, subscribed.Contains(folder.FullName), messages);
         }
 
         client.Disconnect(quit: true);
         return found;
+    }
+
+    private static ImapMessage WithHash(IMailFolder folder, ImapMessage message)
+    {
+        using Stream content = folder.GetStream(new UniqueId(message.Uid));
+        return message with { Hash = Convert.ToHexString(SHA256.HashData(content)) };
     }
 
     private static IEnumerable<ImapMessage> Messages(IMailFolder folder) => folder.Count == 0 ? []

@@ -41,7 +41,7 @@ public sealed class ConsoleSite : IAsyncDisposable
     }
 
     /// <summary>Starts a cluster on PostgreSQL instead of a single node.</summary>
-    internal ConsoleSite(int nodes)
+    internal ConsoleSite(int nodes, Action<NodeSettings>? change = null)
     {
         _cluster = NodeCluster.Start(
             nodes, users: 0,
@@ -50,6 +50,7 @@ public sealed class ConsoleSite : IAsyncDisposable
                 // The browser competes with the nodes for the CPU, which must not cost them their leases.
                 settings.Root[nameof(Cluster)]!["LeaseDuration"] = "00:00:10";
                 Configure(settings);
+                change?.Invoke(settings);
             },
             isLoopback: true);
         Authorize((string)_cluster.Settings(1).Root["Http"]!["AdminTokenFile"]!);
@@ -135,6 +136,7 @@ public sealed class ConsoleSite : IAsyncDisposable
     {
         settings.Root["Web"] = JsonNode.Parse("""{ "Bindings": [{ "Endpoint": "127.0.0.1:0", "Tls": "None" }] }""");
         settings.Root["Jmap"] = new JsonObject { ["Enabled"] = true };
+        settings.Root["Import"] = new JsonObject { ["Enabled"] = true };
         settings.Root["Imap"] = JsonNode.Parse(
             """{ "Bindings": [{ "Name": "imaps", "Endpoint": "127.0.0.1:0", "Tls": "Implicit" }] }""");
         settings.Root["Restore"] = new JsonObject { ["Directory"] = _workplace.File("backups") };

@@ -44,6 +44,7 @@ internal static partial class PageTable
         .. PolicyPages,
         .. SendingPages,
         .. PlanPages,
+        .. OldMailPages,
         .. ServicePages,
         .. DirectoryPages,
         .. UserPages,

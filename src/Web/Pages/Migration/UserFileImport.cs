@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using System.IO.Compression;
-using System.Security.Cryptography;
 using MailCluster.Actors.Accounts.Foreign;
 using MailCluster.Admin.Access.PasswordRules;
 using MailCluster.Admin.Accounts.Onboarding;
@@ -11,7 +9,6 @@ using MailCluster.Import;
 using MailCluster.Import.Users;
 using MailCluster.Web.Components;
 using MailCluster.Web.Sessions;
-using Microsoft.AspNetCore.DataProtection;
 
 namespace MailCluster.Web.Pages.Migration;
 
@@ -29,15 +26,13 @@ internal sealed record UserFileReport(UserList Rows, ImportView Summary);
 
 /// <summary>Imports an uploaded list of users with the readers of "mailcluster import users".</summary>
 internal sealed class UserFileImport(
-    ImportOperations imports, AccessOperations access, ConsoleKeys keys, NewPasswords hasher, TimeProvider time,
+    ImportOperations imports, AccessOperations access, NewPasswords hasher, TimeProvider time,
     PasswordRuleOperations rule, PlanOperations plans)
 {
     /// <summary>
     /// A longer file is refused before it is parsed. It allows for comments and for one target a row.
     /// </summary>
     private const int LinesMax = 5 * ImportOperations.RowsMax;
-
-    private static readonly TimeSpan PreviewLifetime = TimeSpan.FromHours(1);
 
     private readonly ConcurrentDictionary<long, int> _percents = new();
 
@@ -102,45 +97,8 @@ internal sealed class UserFileImport(
         return all;
     }
 
-    /// <summary>
-    /// Encrypts the file for a hidden field of the preview. The confirmation can then reach any node, and no node has
-    /// to keep the file's passwords.
-    /// </summary>
-    public async Task<string> SealAsync(Login login, byte[] content, CancellationToken cancellationToken)
-    {
-        using var packed = new MemoryStream();
-        await using (var packer = new BrotliStream(packed, CompressionLevel.Fastest, leaveOpen: true))
-        {
-            await packer.WriteAsync(content, cancellationToken);
-        }
-
-        var protector = await ProtectorAsync(login, cancellationToken);
-        return Convert.ToBase64String(protector.Protect(packed.ToArray(), time.GetUtcNow() + PreviewLifetime));
-    }
-
-    /// <returns>Null if the preview has expired, is damaged or was made for somebody else.</returns>
-    public async Task<byte[]?> UnsealAsync(Login login, string text, CancellationToken cancellationToken)
-    {
-        try
-        {
-            var packed = (await ProtectorAsync(login, cancellationToken)).Unprotect(Convert.FromBase64String(text));
-            using var content = new MemoryStream();
-            await using var unpacker = new BrotliStream(new MemoryStream(packed), CompressionMode.Decompress);
-            await unpacker.CopyToAsync(content, cancellationToken);
-            return content.ToArray();
-        }
-        catch (Exception exception) when (exception is CryptographicException or FormatException)
-        {
-            return null;
-        }
-    }
-
     private static ImportNote[] Merge(IEnumerable<ImportNote> ofFile, IEnumerable<ImportNote> ofStore) =>
         [.. ofFile.Concat(ofStore).Distinct().OrderBy(static note => note.Line)];
-
-    private async Task<ITimeLimitedDataProtector> ProtectorAsync(Login login, CancellationToken cancellationToken) =>
-        (await keys.GetAsync(cancellationToken)).Data.CreateProtector("import", Format.Digits(login.Id))
-            .ToTimeLimitedDataProtector();
 
     private Outcome<UserList> Read(UserFile file)
     {
