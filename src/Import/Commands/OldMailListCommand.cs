@@ -60,8 +60,8 @@ internal static class OldMailListCommand
         string[][] rows =
         [
             .. from row in results.Items
-               select new[] { row.Address, row.Server ?? "", row.User, row.Result, row.Reason ?? "" },
+               select new[] { row.Address, row.Server ?? "", row.User, row.State, row.Reason ?? "" },
         ];
-        terminal.Table(["User", "Server", "Login", "Result", "Reason"], rows, "", "Login", "Server");
+        terminal.Table(["User", "Server", "Login", "State", "Reason"], rows, "", "Login", "Server");
     }
 }

@@ -65,7 +65,7 @@ internal sealed record OldAccountResult(
     string Address,
     string? Server,
     string User,
-    [property: Description("started, ready (in a dry run), running (from an earlier start) or refused")] string Result,
+    [property: Description("started, ready (in a dry run), running (from an earlier start) or refused")] string State,
     [property: Description("Why the row is refused")] string? Reason = null)
 {
     public const string Started = "started";
