@@ -154,13 +154,23 @@ internal sealed class ImapLocator(GuardedHttp guard, IDnsLookup dns, IEnumerable
             return [];
         }
 
-        return
-        [
-            .. from record in answer.Records
-               where HostName.IsValid(record.Host) && LocatedServer.IsPortFor(record.Port, isImplicitTls)
-               orderby record.Priority, record.Weight descending
-               let isInside = $".{record.Host}".EndsWith($".{domain}", StringComparison.Ordinal)
-               select new LocatedServer(record.Host, record.Port) { NeedsConfirmation = !isInside },
-        ];
+        var candidates =
+            from record in answer.Records
+            where HostName.IsValid(record.Host) && LocatedServer.IsPortFor(record.Port, isImplicitTls)
+            orderby record.Priority, record.Weight descending
+            let isInside = $".{record.Host}".EndsWith($".{domain}", StringComparison.Ordinal)
+            select new LocatedServer(record.Host, record.Port) { NeedsConfirmation = !isInside };
+        List<LocatedServer> reachable = [];
+        foreach (var server in candidates.Take(CandidatesMax))
+        {
+            // The domain may be an internal one, whose records would reveal the names in the host's network.
+            var addresses = await guard.FindAllowedAsync(server.Host, cancel).ConfigureAwait(false);
+            if (!addresses.IsEmpty)
+            {
+                reachable.Add(server);
+            }
+        }
+
+        return reachable;
     }
 }

@@ -57,9 +57,7 @@ internal sealed class GuardedHttp(
     public async ValueTask<Stream> ConnectAsync(
         string host, int port, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var found = await HostAddresses.FindAsync(dns, routes, host, isNamedByOperator: true, cancellationToken)
-            .ConfigureAwait(false);
-        var allowed = found.InOrder.RemoveAll(address => !IsAllowed(address));
+        var allowed = await FindAllowedAsync(host, cancellationToken).ConfigureAwait(false);
         if (allowed.IsEmpty)
         {
             // One text for both cases, so that a tenant cannot find out which internal names exist.
@@ -67,6 +65,14 @@ internal sealed class GuardedHttp(
         }
 
         return await AddressDialer.ConnectAsync(allowed, port, timeout, time, cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns those addresses of the host that may be reached.</summary>
+    public async ValueTask<ImmutableArray<IPAddress>> FindAllowedAsync(string host, CancellationToken cancellationToken)
+    {
+        var found = await HostAddresses.FindAsync(dns, routes, host, isNamedByOperator: true, cancellationToken)
+            .ConfigureAwait(false);
+        return found.InOrder.RemoveAll(address => !IsAllowed(address));
     }
 
     public CancellationTokenSource StartTimeout() => new(options.Timeout, time);

@@ -71,6 +71,7 @@ public sealed class ImapLocatorTests : IAsyncLifetime
     {
         Serve(WellKnown, (text ?? Document(Server("imap", "web.old.test", 993, "SSL"))) + new string(' ', padding));
         _dns.AddService("_imap._tcp.old.test", 0, 1, 143, "imap.old.test");
+        _dns.Add("imap.old.test", "127.0.0.1");
 
         Assert.Equal(new LocatedServer("imap.old.test", 143), await FindAsync());
     }
@@ -85,8 +86,24 @@ public sealed class ImapLocatorTests : IAsyncLifetime
         _dns.AddService("_imaps._tcp.old.test", 20, 1, 993, "spare.old.test");
         _dns.AddService("_imaps._tcp.old.test", 10, 1, 993, target);
         _dns.AddService("_imap._tcp.old.test", 0, 1, 143, "plain.old.test");
+        foreach (var host in (string[])[target, "spare.old.test", "plain.old.test"])
+        {
+            _dns.Add(host, "127.0.0.1");
+        }
 
         Assert.Equal(new LocatedServer(target, 993) { NeedsConfirmation = expected }, await FindAsync());
+    }
+
+    /// <summary>Kubernetes publishes such a record for each service with a port "imaps".</summary>
+    [Theory]
+    [InlineData("node-0.old.test")]
+    [InlineData("unknown.old.test")]
+    public async Task An_SRV_target_without_an_allowed_address_is_not_revealed(string target)
+    {
+        _dns.Add("node-0.old.test", "127.0.0.1");
+        _dns.AddService("_imaps._tcp.old.test", 0, 1, 993, target);
+
+        Assert.Null(await FindAsync(allowsLoopback: false));
     }
 
     [Fact]
@@ -99,6 +116,7 @@ public sealed class ImapLocatorTests : IAsyncLifetime
         Assert.Null(await FindAsync());
 
         _dns.AddService("_imap._tcp.old.test", 0, 1, 143, "former.old.test");
+        _dns.Add("former.old.test", "127.0.0.1");
         Assert.Equal("former.old.test", (await FindAsync())?.Host);
     }
 

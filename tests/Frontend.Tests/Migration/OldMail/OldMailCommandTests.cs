@@ -5,7 +5,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Migration.OldMail;
 
-/// <summary>Starts imports from lists. No server's name has an address, so nothing is connected to.</summary>
+/// <summary>Starts imports from lists. Only the servers of a dry run have addresses, so nothing is connected to.</summary>
 public sealed class OldMailCommandTests(OldMailCommandTests.Fixture node) : IClassFixture<OldMailCommandTests.Fixture>
 {
     [Fact]
@@ -14,6 +14,8 @@ public sealed class OldMailCommandTests(OldMailCommandTests.Fixture node) : ICla
         var domain = await AddUsersAsync("a", "b", "c", "d", "e", "f");
         node.Dns.AddService($"_imaps._tcp.inside.{domain}", 0, 1, 993, $"imap.inside.{domain}");
         node.Dns.AddService($"_imaps._tcp.outside.{domain}", 0, 1, 993, "imap.other.test");
+        node.Dns.Add($"imap.inside.{domain}", "127.0.0.3");
+        node.Dns.Add("imap.other.test", "127.0.0.3");
         node.Dns.AddExchanger($"office.{domain}", 0, "office.mail.protection.outlook.com");
         var list = await WriteAsync($"""
             address;old address;password
@@ -105,6 +107,10 @@ public sealed class OldMailCommandTests(OldMailCommandTests.Fixture node) : ICla
 
     public sealed class Fixture() : ManagedNode(isCluster: false)
     {
-        protected override void Configure(Dictionary<string, string> settings) => settings["Import:Enabled"] = "true";
+        protected override void Configure(Dictionary<string, string> settings)
+        {
+            settings["Import:Enabled"] = "true";
+            settings["Import:AllowedNetworks:0"] = "127.0.0.3/32";
+        }
     }
 }
