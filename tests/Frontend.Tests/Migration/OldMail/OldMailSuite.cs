@@ -274,6 +274,22 @@ public abstract class OldMailSuite(OldMailNode node) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_plan_without_the_switch_deletes_the_password_while_the_server_stalls()
+    {
+        var tenant = await node.AddTenantAsync();
+        Old.Intercept = static (_, _) => true;
+        await node.BeginAsync($"ann@{tenant}", LoginAt(Old));
+        await Until.TrueAsync(() => !Old.Commands.IsEmpty);
+
+        await node.OkAsync("plan set no-import --off import");
+        await node.OkAsync($"tenant set {tenant} --plan no-import");
+
+        var view = await node.WaitAsync($"ann@{tenant}", OldMailState.Stopped);
+        Assert.Equal(OldMailProblem.AccountClosed, view.Problem);
+        Assert.False(await node.HasPasswordAsync(Old));
+    }
+
+    [Fact]
     public async Task An_import_follows_a_renamed_user_and_not_the_next_owner_of_the_address()
     {
         var tenant = await node.AddTenantAsync();
