@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using MailCluster.Admin.Commands;
 using MailCluster.Frontend.Tests.Support;
@@ -5,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Frontend.Tests.Migration.OldMail;
 
-/// <summary>Starts imports from lists. Only the servers of a dry run have addresses, so nothing is connected to.</summary>
+/// <summary>Starts imports from lists. No old server answers.</summary>
 public sealed class OldMailCommandTests(OldMailCommandTests.Fixture node) : IClassFixture<OldMailCommandTests.Fixture>
 {
     [Fact]
@@ -51,18 +53,24 @@ public sealed class OldMailCommandTests(OldMailCommandTests.Fixture node) : ICla
     {
         var domain = await AddUsersAsync("a", "b");
         var list = await WriteAsync($"address,password\na@{domain},old-secret\nb@{domain},old-secret\n");
-        const string Start = "old-mail start-list --server imap.old.test";
 
-        var first = await node.OkAsync(Start, list);
+        // An import stays active while its server does not answer.
+        using var silent = new TcpListener(IPAddress.Parse("127.0.0.3"), 0);
+        silent.Start();
+        var start = $"old-mail start-list --server {silent.LocalEndpoint}";
+
+        var first = await node.OkAsync(start, list);
         await node.OkAsync($"old-mail stop b@{domain}");
         Assert.Contains("State: stopped", await node.OkAsync($"old-mail show b@{domain}"), StringComparison.Ordinal);
-        var second = await node.OkAsync(Start, list);
+        var second = await node.OkAsync(start, list);
 
         Assert.Equal(["started", "started"], ResultsOf(first));
         Assert.Equal(["running", "started"], ResultsOf(second));
         var listed = await node.OkAsync("old-mail list --json", domain);
         Assert.Equal(2, JsonElement.Parse(listed).GetArrayLength());
         Assert.DoesNotContain("old-secret", first + listed, StringComparison.Ordinal);
+        await node.OkAsync($"old-mail stop a@{domain}");
+        await node.OkAsync($"old-mail stop b@{domain}");
 
         static IEnumerable<string> ResultsOf(string output) =>
             output.TrimEnd('\n').Split('\n').Select(static line => line.Split('\t')[3]);
