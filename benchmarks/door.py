@@ -25,7 +25,7 @@ from rig.testbed import PASSWORD, USERS_PER_TENANT, testbed
 
 OLD_PORT, PROXY_PORT = 20_993, 21_993
 USERS, LOGINS, FETCHES, IDLE_SESSIONS = 200, 400, 200, 2000
-WARM_UP_SECONDS, SETTLE_SECONDS = 60, 20
+WARM_UP_ROUNDS, SETTLE_SECONDS = 10, 20
 IDLE_KIB_MAX = 150
 MESSAGE = b"Subject: a megabyte\r\n\r\n" + (b"x" * 62 + b"\r\n") * 16_384
 
@@ -96,8 +96,9 @@ def dovecot(port: int, passdb: str, certificate: Path) -> Iterator[int]:
 
 class Client:
     def __init__(self, port: int, context: ssl.SSLContext, user: int) -> None:
-        self.socket = context.wrap_socket(socket.create_connection(("127.0.0.1", port), 60), server_hostname=HOST)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        plain = socket.create_connection(("127.0.0.1", port), 60)
+        plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self.socket = context.wrap_socket(plain, server_hostname=HOST)
         self.replies = self.socket.makefile("rb")
         self.replies.readline()
         tenant, number = divmod(user % USERS, USERS_PER_TENANT)
@@ -160,8 +161,7 @@ def idle_kib(proxy: Proxy, context: ssl.SSLContext) -> float:
 def compare(proxies: list[Proxy], context: ssl.SSLContext, runs: int) -> list[list[float]]:
     """Returns a row for logins, one for downloads and one for memory, with a figure for each proxy."""
     works: list[Work] = [log_in, download]
-    warm = time.monotonic() + WARM_UP_SECONDS
-    while time.monotonic() < warm:
+    for _ in range(WARM_UP_ROUNDS):
         for work in works:
             work(proxies[0], context)
     rows = []
