@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Net.Http.Json;
 using MailCluster.Admin.Commands;
 using MailCluster.Admin.Migration.OldMail;
 using MailCluster.Import.Users;

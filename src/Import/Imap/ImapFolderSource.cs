@@ -27,7 +27,7 @@ internal sealed class ImapFolderSource(ImapAccount account, string path, int cou
 
     private readonly Dictionary<uint, FetchedMessage> _fetched = [];
     private readonly ImapWindow _window = new();
-    private IReadOnlyList<IMessageSummary> _messages = [];
+    private List<IMessageSummary> _messages = [];
     private uint _uidValidity;
     private bool _isListed;
 

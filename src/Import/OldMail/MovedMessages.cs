@@ -5,6 +5,7 @@ using MailCluster.Shared;
 using MailCluster.Shared.Mailboxes;
 using MailCluster.Storage.Stores.Migration;
 using MailKit;
+using MailKit.Net.Imap;
 using static System.FormattableString;
 
 namespace MailCluster.Import.OldMail;
@@ -121,7 +122,7 @@ internal sealed class MovedMessages(
     }
 
     private static async Task<HashSet<uint>> FindPresentAsync(
-        IMailFolder opened, IGrouping<(string Folder, uint UidValidity), Place> places, CancellationToken cancel)
+        ImapFolder opened, IGrouping<(string Folder, uint UidValidity), Place> places, CancellationToken cancel)
     {
         if (opened.UidValidity != places.Key.UidValidity)
         {

@@ -79,7 +79,7 @@ internal sealed class OldMailProbe(Func<OldMailDependencies> dependencies, TimeP
         }
     }
 
-    private static async Task<long> SumSizesAsync(IMailFolder folder, int first, CancellationToken cancel)
+    private static async Task<long> SumSizesAsync(ImapFolder folder, int first, CancellationToken cancel)
     {
         if (first >= folder.Count)
         {

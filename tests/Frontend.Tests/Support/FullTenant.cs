@@ -170,7 +170,7 @@ internal sealed record FullTenant(string Name, string AppPassword)
         $"tenant address-book {d} off",
         $"user switches bob@{d} --pop3 on --sieve off",
         $"user suspend dee@{d}",
-        $"login-name add ann.{d} ann@{d}",
+        $"login-name add ann-{d.Replace('.', '-')} ann@{d}",
         $"sieve put ann@{d} {files}/own.sieve --activate",
         $"sieve put --tenant {d} {files}/all.sieve --activate",
         $"sender allow bob@{d} --user ann@{d}",

@@ -1,3 +1,4 @@
+using System.Text.Json;
 namespace MailCluster.Integration.WebConsole;
 
 internal static partial class PageTable
@@ -27,7 +28,7 @@ internal static partial class PageTable
         },
     ];
 
-    private static Task StartImportAsync(ConsoleTenant tenant) => tenant.Site.ApiAsync(
+    private static Task<JsonElement> StartImportAsync(ConsoleTenant tenant) => tenant.Site.ApiAsync(
         HttpMethod.Post, $"users/{tenant.User}/old-mail",
         new { server = "imap.old.test", user = "ann", password = "x" });
 }

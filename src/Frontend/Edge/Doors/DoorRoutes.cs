@@ -6,7 +6,6 @@ using MailCluster.Shared;
 using MailCluster.Shared.Accounts;
 using MailCluster.Shared.Doors;
 using MailCluster.Shared.Sasl;
-using MailCluster.Shared.Text;
 
 namespace MailCluster.Frontend.Edge.Doors;
 

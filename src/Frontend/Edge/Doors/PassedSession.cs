@@ -75,7 +75,8 @@ internal sealed class PassedSession(ClientConnection client, Passage passage, Ed
             _ = _end.TrySetResult(ConnectionEndReason.Quit);
             while (!toClient.IsCompleted && !IsQuiet && !IsOverdue)
             {
-                await Task.WhenAny(toClient, Task.Delay(QuietStep, services.Time)).ConfigureAwait(false);
+                await toClient.WaitAsync(QuietStep, services.Time)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
             await CloseAsync(toClient, toServer).ConfigureAwait(false);

@@ -99,7 +99,8 @@ public sealed class DoorSite : IDisposable
             { "Bindings": [{ "Name": "imaps", "Endpoint": "[::1]:0", "Tls": "Implicit" }],
               "MaxConnectionsPerUser": {{SessionsPerUserMax}} }
             """);
-        settings.Root["Sieve"] = JsonNode.Parse("""{ "Bindings": [{ "Name": "sieve", "Endpoint": "[::1]:0" }] }""");
+        settings.Root[nameof(Sieve)] =
+            JsonNode.Parse("""{ "Bindings": [{ "Name": "sieve", "Endpoint": "[::1]:0" }] }""");
         settings.Root["Outbound"] = new JsonObject
         {
             ["AuthorityFile"] = _old.File("own-cert.pem"),
