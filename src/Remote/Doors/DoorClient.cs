@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
+using MailCluster.Actors.Runtime;
 using MailCluster.Remote.Dns;
 using MailCluster.Remote.Routing;
 using MailCluster.Remote.Smtp;
@@ -20,8 +21,13 @@ internal sealed class DoorClient(IDnsLookup dns, RouteOptions routes, SmtpClient
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private const int ReplyLinesMax = 200;
+    private const int CertificatesMax = 10_000;
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>All logins go to the same few servers, so their chains need not be built each time.</summary>
+    private readonly BoundedCache<(string, string), DateTimeOffset> _verified =
+        new(CertificatesMax, TimeSpan.FromMinutes(10), time);
 
     /// <param name="login">Null only asks for the capabilities.</param>
     /// <param name="mark">See <see cref="DoorOffer"/>.</param>
@@ -29,9 +35,23 @@ internal sealed class DoorClient(IDnsLookup dns, RouteOptions routes, SmtpClient
     public async Task<DoorOutcome> RunAsync(
         Door door, DoorServer server, DoorLogin? login, string mark, CancellationToken cancellationToken)
     {
+        var tls = new DoorTls(door, server, smtp.Roots, _verified, time) { MayResume = true };
+        var outcome = await RunAsync(door, server, login, mark, tls, cancellationToken);
+        if (tls.Problem is null)
+        {
+            return outcome;
+        }
+
+        // A resumed session may lack its chain, or have an earlier certificate. No password has been sent yet.
+        tls = new(door, server, smtp.Roots, _verified, time);
+        return await RunAsync(door, server, login, mark, tls, cancellationToken);
+    }
+
+    private async Task<DoorOutcome> RunAsync(
+        Door door, DoorServer server, DoorLogin? login, string mark, DoorTls tls, CancellationToken cancellationToken)
+    {
         using var timeout = new CancellationTokenSource(Timeout, time);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
-        var tls = new DoorTls(door, server, smtp.Roots, time);
         DoorConnection? connection = null;
         try
         {
@@ -43,7 +63,7 @@ internal sealed class DoorClient(IDnsLookup dns, RouteOptions routes, SmtpClient
 
             if (server.IsTlsFromStart)
             {
-                await connection.StartTlsAsync(tls.CreateOptions(), stop.Token);
+                await tls.StartAsync(connection, stop.Token);
             }
 
             var result = await TalkAsync(connection, DoorDialogue.For(door, server, login, mark), tls, stop.Token);
@@ -86,7 +106,7 @@ internal sealed class DoorClient(IDnsLookup dns, RouteOptions routes, SmtpClient
             }
             else
             {
-                await connection.StartTlsAsync(tls.CreateOptions(), cancellationToken);
+                await tls.StartAsync(connection, cancellationToken);
             }
         }
 

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 
 namespace MailCluster.Remote.Doors;
@@ -44,7 +45,9 @@ internal sealed class DoorConnection : IDisposable
         }
     }
 
-    public async Task StartTlsAsync(SslClientAuthenticationOptions options, CancellationToken cancellationToken)
+    /// <summary>Returns the server's certificate. For a resumed session, that is the one which began it.</summary>
+    public async Task<X509Certificate?> StartTlsAsync(
+        SslClientAuthenticationOptions options, CancellationToken cancellationToken)
     {
         if (!_unread.IsEmpty)
         {
@@ -55,6 +58,7 @@ internal sealed class DoorConnection : IDisposable
         var tls = new SslStream(_stream, leaveInnerStreamOpen: false);
         _stream = tls;
         await tls.AuthenticateAsClientAsync(options, cancellationToken);
+        return tls.RemoteCertificate;
     }
 
     /// <summary>Returns the next line without its end.</summary>

@@ -1,6 +1,8 @@
 using System.Net.Security;
+using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using MailCluster.Actors.Runtime;
 using MailCluster.Remote.Smtp;
 using MailCluster.Shared.Doors;
 
@@ -8,44 +10,82 @@ namespace MailCluster.Remote.Doors;
 
 /// <summary>Verifies an old server's certificate in one handshake: by the door's pins, or by name and CA.</summary>
 /// <param name="roots">The CAs that are trusted in addition to the system's.</param>
-internal sealed class DoorTls(Door door, DoorServer server, X509Certificate2Collection? roots, TimeProvider time)
+/// <param name="verified">The certificates that were recently found valid for a name, with their expiry.</param>
+internal sealed class DoorTls(
+    Door door, DoorServer server, X509Certificate2Collection? roots,
+    BoundedCache<(string Name, string Fingerprint), DateTimeOffset> verified, TimeProvider time)
 {
+    private bool _isJudged;
+
     private string Name => door.TlsName ?? server.Host;
 
     /// <summary>Why the certificate was refused, or null.</summary>
     public string? Problem { get; private set; }
 
-    public SslClientAuthenticationOptions CreateOptions()
+    public bool MayResume { get; init; }
+
+    public async Task StartAsync(DoorConnection connection, CancellationToken cancellationToken)
     {
-        var check = new CertificateCheck(new TlsDemand.Verified([Name]), roots, time);
-        var options = check.OptionsFor(Name);
-        var verify = options.RemoteCertificateValidationCallback!;
+        var certificate = await connection.StartTlsAsync(CreateOptions(), cancellationToken);
 
-        // Outbound delivery may have made a session with the same name without any verification.
-        options.AllowTlsResume = false;
-        if (!door.Pins.IsEmpty)
+        // The runtime may skip the callback for a resumed session, which outbound delivery may have made unverified.
+        if (!_isJudged && !Accepts(certificate, sent: null))
         {
-            // The chain does not matter, so the system's CAs are not searched.
-            options.CertificateChainPolicy!.TrustMode = X509ChainTrustMode.CustomRootTrust;
+            throw new AuthenticationException(Problem);
         }
-
-        options.RemoteCertificateValidationCallback = (sender, certificate, chain, errors) =>
-        {
-            var fingerprint = Convert.ToHexStringLower(certificate?.GetCertHash(HashAlgorithmName.SHA256) ?? []);
-            var isAccepted = door.Pins.IsEmpty
-                ? verify(sender, certificate, chain, errors)
-                : door.Pins.Contains(fingerprint);
-            Problem = isAccepted ? null : $"{Describe(check.Problem)} Its SHA-256 fingerprint is {fingerprint}.";
-            return isAccepted;
-        };
-        return options;
     }
 
-    private string Describe(string? problem) => problem switch
+    private SslClientAuthenticationOptions CreateOptions() => new()
     {
-        _ when !door.Pins.IsEmpty => "The certificate is not the pinned one.",
-        "certificate-expired" => "The certificate has expired.",
-        "certificate-host-mismatch" => $"The certificate is not for {Name}; set the door's TLS name, or pin it.",
-        _ => "The certificate is not from a trusted CA; pin it if it is the right one.",
+        TargetHost = Name,
+        AllowTlsResume = MayResume,
+
+        // The runtime builds a chain in every handshake. Without any CA, that checks no signature.
+        CertificateChainPolicy = new()
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        },
+        RemoteCertificateValidationCallback = (_, certificate, sent, _) => Accepts(certificate, sent),
     };
+
+    private bool Accepts(X509Certificate? certificate, X509Chain? sent)
+    {
+        _isJudged = true;
+        Problem = certificate is X509Certificate2 shown ? FindProblem(shown, sent) : "There is no certificate.";
+        return Problem is null;
+    }
+
+    private string? FindProblem(X509Certificate2 certificate, X509Chain? sent)
+    {
+        var fingerprint = Convert.ToHexStringLower(certificate.GetCertHash(HashAlgorithmName.SHA256));
+        var problem = door.Pins.IsEmpty ? Verify(certificate, sent, fingerprint) : CheckPins(fingerprint);
+        return problem is null ? null : $"{problem} Its SHA-256 fingerprint is {fingerprint}.";
+    }
+
+    private string? CheckPins(string fingerprint) =>
+        door.Pins.Contains(fingerprint) ? null : "The certificate is not the pinned one.";
+
+    private string? Verify(X509Certificate2 certificate, X509Chain? sent, string fingerprint)
+    {
+        if (verified.TryGet((Name, fingerprint), out var expiry) && time.GetUtcNow() < expiry)
+        {
+            return null;
+        }
+
+        var check = new CertificateCheck(new TlsDemand.Verified([Name]), roots, time);
+        if (check.Accepts(certificate, sent))
+        {
+            verified.Set((Name, fingerprint), certificate.NotAfter);
+            return null;
+        }
+
+        return check.Problem switch
+        {
+            "certificate-expired" => "The certificate has expired.",
+            "certificate-host-mismatch" => $"The certificate is not for {Name}; set the door's TLS name, or pin it.",
+            _ => "The certificate is not from a trusted CA; pin it if it is the right one.",
+        };
+    }
 }

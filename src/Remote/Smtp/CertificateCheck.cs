@@ -51,6 +51,15 @@ internal sealed class CertificateCheck(TlsDemand demand, X509Certificate2Collect
             Validate(certificate as X509Certificate2, chain, errors),
     };
 
+    /// <summary>Verifies a certificate from a handshake that has not used <see cref="OptionsFor"/>.</summary>
+    /// <param name="sent">Holds the other certificates that the server sent.</param>
+    public bool Accepts(X509Certificate2 certificate, X509Chain? sent)
+    {
+        using var chain = new X509Chain { ChainPolicy = Policy(sent) };
+        var errors = chain.Build(certificate) ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateChainErrors;
+        return Validate(certificate, sent, errors);
+    }
+
     /// <summary>
     /// Whether a certificate name matches a required name (RFC 6125 §6.4, RFC 8461 §4.1). In either name, "*." matches
     /// exactly one label.

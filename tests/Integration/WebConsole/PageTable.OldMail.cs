@@ -1,4 +1,5 @@
 using System.Text.Json;
+
 namespace MailCluster.Integration.WebConsole;
 
 internal static partial class PageTable

@@ -222,6 +222,8 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
     [InlineData("is not for other.test", "--tls-name", "other.test")]
     public void A_server_with_another_certificate_gets_no_password(string problem, params string[] options)
     {
+        // The node has just accepted that certificate for its own name.
+        site.AddMovingUser("--imap", $"imaps://{site.Old.Imap}", "--tls-name", CertificateName);
         string[] door = ["--imap", $"imaps://{site.Old.Imap}", .. options];
         ToolResult refused = AdminCommand.Try(Node, ["door", "set", "example.test", .. door]);
         string ann = site.AddMovingUser([.. door, "--force"]);
@@ -232,6 +234,21 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
         Assert.Contains(problem, refused.Output, StringComparison.Ordinal);
         Assert.Equal(1, AdminCommand.Try(Node, "door", "check", DomainOf(ann)).ExitCode);
         Assert.Empty(site.Logins(ann));
+    }
+
+    [Fact]
+    public void A_certificate_for_the_right_name_needs_a_trusted_authority()
+    {
+        using Workplace workplace = new();
+        NodeSettings settings = site.Settings(workplace);
+        settings.Root["Outbound"]!.AsObject().Remove("AuthorityFile");
+        using Node node = Node.Start(settings);
+
+        ToolResult refused = AdminCommand.Try(
+            node, "door", "set", "example.test", "--imap", $"imaps://{site.Old.Imap}", "--tls-name", CertificateName);
+
+        Assert.Equal(1, refused.ExitCode);
+        Assert.Contains("is not from a trusted CA", refused.Output, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -220,6 +220,8 @@ public sealed class DoorSite : IDisposable
           }
         }
         service imap-login {
+          # One process serves all logins, and so can resume TLS sessions.
+          service_count = 0
           inet_listener imap {
             port = {{StartTlsImap.Port}}
           }
