@@ -43,6 +43,9 @@ public abstract partial class LifecycleSuite
         await node.SqlAsync("UPDATE account SET provider_subject = 'cy' WHERE id = $1", id);
         await node.SqlAsync(
             "INSERT INTO jmap_identity VALUES ($1, 'i', $2, $3)", id, cy, """{"bcc":[{"email":"x@far.test"}]}""");
+        await node.SqlAsync(
+            "INSERT INTO old_mail_import VALUES ($1, 'imap.far.test', 'cy', NULL, 3, NULL, 1, $2, $2, 1, '{}', 0)", id,
+            4_000_000_000_000);
 
         var warnings = await CallAsync("PUT", $"users/{cy}", new { password = NextPassword });
 

@@ -59,6 +59,10 @@ internal sealed record WayIn(string Kind, string Title, string Query, params str
             $"SELECT mailbox, address FROM jmap_identity WHERE mailbox = ANY ($1) AND {Diverts}",
             $"DELETE FROM jmap_identity WHERE mailbox = ANY ($1) AND {Diverts}"),
         new(
+            "old-mail", "Running import of old mail",
+            "SELECT mailbox, server FROM old_mail_import WHERE mailbox = ANY ($1) AND due IS NOT NULL",
+            "DELETE FROM old_mail_import WHERE mailbox = ANY ($1) AND due IS NOT NULL"),
+        new(
             "administrator", "Administrator login with a password of its own",
             "SELECT o.id, a.name FROM account o JOIN administrator a ON a.tenant = o.tenant "
             + $"WHERE o.id = ANY ($1) AND o.id = {IdentitySql.UserOfAdministrator}"),
