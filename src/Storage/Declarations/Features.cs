@@ -38,7 +38,7 @@ internal static class Features
         // The host's keys and settings.
         "data_key", "wrapped_data_key", "master_key_holder", "console_key", "acme_account", "acme_order",
         "acme_challenge", "source_address", "destination_sending", "password_rule", "junk_model", "push_key",
-        "name_server", "default_routing", "default_login_domain",
+        "name_server", "default_routing", "default_login_domain", "door",
 
         // Plans, and the usage that must outlive its tenant for billing.
         "service_plan", "plan_sending", "daily_usage",

@@ -128,7 +128,7 @@ public sealed class PassedSessionTests(DoorSite site) : IClassFixture<DoorSite>
         ReadTo(imap, "c");
 
         JsonElement session = JsonElement.Parse(Node.Admin("user", "sessions", ann, "--json")).GetProperty("items")[0];
-        JsonElement top = JsonElement.Parse(Node.Admin("top", "--json"));
+        JsonElement top = JsonElement.Parse(Node.Admin("top", "--limit", "100", "--json"));
 
         Assert.True(session.GetProperty("passed").GetBoolean());
         JsonElement row = top.GetProperty("users").EnumerateArray()
