@@ -1,5 +1,8 @@
 using System.Text.Json.Nodes;
 using MailCluster.Admin.Commands;
+using MailCluster.Admin.Migration.UserImports;
+using MailCluster.Admin.Operations;
+using MailCluster.Frontend.Admin;
 using MailCluster.Frontend.Commands;
 using MailCluster.Frontend.Tests.Cli;
 using MailCluster.Frontend.Tests.Support;
@@ -44,6 +47,34 @@ public sealed class MoveSwitchTests(SqliteNode node) : IClassFixture<SqliteNode>
     }
 
     public async ValueTask DisposeAsync() => await node.OkAsync($"door remove {_domain} --force");
+
+    [Fact]
+    public async Task Adding_moving_users_spares_a_postmaster_who_works_here_and_warns_without_a_relay_host()
+    {
+        await node.SqlAsync(
+            """
+            INSERT INTO last_login (account, at) SELECT a.id, 1 FROM account a JOIN domain d ON d.id = a.domain
+            WHERE d.name = $1 AND a.folded = 'postmaster'
+            """,
+            _domain);
+        await File.WriteAllTextAsync(UserFile, $"postmaster:{{PLAIN}}{First}\ncy:{{PLAIN}}{First}\n", Cancelled);
+
+        var output = await node.OkAsync($"import users {UserFile} --domain {_domain} --start-move");
+
+        Assert.Contains($"{_domain} has no relay host", output, StringComparison.Ordinal);
+        Assert.Matches(@"\smoving\s", await node.OkAsync($"move status cy@{_domain}"));
+        Assert.Matches(@"\snone\s", await node.OkAsync($"move status postmaster@{_domain}"));
+    }
+
+    [Fact]
+    public async Task An_import_of_an_export_refuses_to_start_the_move_itself()
+    {
+        NewImport import = new([new($"cy@{_domain}", null)], []) { Export = "0123456789abcdef", StartsMove = true };
+
+        var outcome = await node.Service<ImportOperations>().ImportAsync(Caller.Host, import, Cancelled);
+
+        Assert.Contains("startsMove", outcome.Refusal?.Detail, StringComparison.Ordinal);
+    }
 
     [Fact]
     public async Task A_switch_carries_passwords_locks_and_deletions_and_a_second_one_changes_nothing()

@@ -70,12 +70,15 @@ internal sealed class MoveOperations(
         {
             foreach (var name in unrelayed)
             {
-                caller.Warn($"{name} has no relay host, so mail for its moving users waits here, for at most 5 days.");
+                caller.Warn(WarningOfNoRelay(name));
             }
         }
 
         return new MoveChangeView(accepted.ConvertAll(static user => user.Address), skipped);
     }
+
+    public static string WarningOfNoRelay(string domain) =>
+        $"{domain} has no relay host, so mail for its moving users waits here, for at most 5 days.";
 
     private static string? FindObstacle(
         AccountRecord user, MoveState state, bool worksHere, HashSet<string> unrelayed) => state switch

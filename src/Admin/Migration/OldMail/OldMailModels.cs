@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Text.Json.Serialization;
+using MailCluster.Storage.Stores.Migration;
 
 namespace MailCluster.Admin.Migration.OldMail;
 
@@ -36,7 +37,7 @@ internal enum OldMailState
     Finished,
 
     [JsonStringEnumMemberName("stopped")]
-    Stopped,
+    Stopped = OldMailStore.StoppedState,
 
     [JsonStringEnumMemberName("failed")]
     Failed,

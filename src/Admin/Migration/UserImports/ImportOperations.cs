@@ -104,6 +104,11 @@ internal sealed class ImportOperations(
         warnings.AddRange(await WarningsAsync(caller, users, aliases, cancellationToken));
 
         var hasFaults = faults.Count > 0;
+        if (import.StartsMove && !hasFaults)
+        {
+            await WarnOfMissingRelaysAsync(caller, result, cancellationToken);
+        }
+
         var hasCreatedTenant = isNewTenant && result.Domains > 0 && !hasFaults;
         return new ImportView(
             result.Domains, result.Users, result.Aliases, result.Kept, [.. faults.OrderBy(fault => fault.Line)],
@@ -123,7 +128,23 @@ internal sealed class ImportOperations(
             return Refusal.Invalid("The import", $"Send at most {RowsMax} rows at a time.");
         }
 
+        if (import.StartsMove && import.Export is not null)
+        {
+            return Refusal.Invalid("The import", "Use startsMove only without an export.");
+        }
+
         return import.Tenant is null ? null : TenantOperations.CheckName(import.Tenant);
+    }
+
+    private async Task WarnOfMissingRelaysAsync(Caller caller, ImportResult result, CancellationToken cancellationToken)
+    {
+        foreach (var name in result.Added.Select(static user => user.Domain).Distinct())
+        {
+            if (await lookup.FindDomainAsync(caller, name, cancellationToken) is { Relay: null })
+            {
+                caller.Warn(MoveOperations.WarningOfNoRelay(name));
+            }
+        }
     }
 
     private static string[]? WithoutPassword(ImportResult result)

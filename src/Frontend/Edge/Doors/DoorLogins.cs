@@ -19,6 +19,9 @@ internal sealed record DoorAnswer(SaslAnswer Answer, string? Detail = null)
     /// <summary>The temporary failure follows from a rule, and is no fault of a server.</summary>
     public bool IsExcused { get; init; }
 
+    /// <summary>The temporary failure counts as a wrong password, because one of two servers has refused it.</summary>
+    public bool IsGuess { get; init; }
+
     public static DoorAnswer Unavailable(string detail, bool isExcused = true) =>
         new(new SaslAnswer.Unavailable(), detail) { IsExcused = isExcused };
 }
@@ -171,7 +174,12 @@ internal sealed class DoorLogins(
         {
             // The old server may allow this user only POP3.
             var second = await PassAsync(protocol, route, pop3, login).ConfigureAwait(false);
-            return second is { Answer: SaslAnswer.PasswordAccepted } ? second : answer;
+            return second?.Answer switch
+            {
+                SaslAnswer.PasswordAccepted => second,
+                SaslAnswer.Unavailable => second with { Detail = answer.Detail, IsGuess = true },
+                _ => answer,
+            };
         }
 
         return answer;

@@ -21,6 +21,9 @@ internal sealed class SessionDoor(ISessionTurns session, string protocol, DoorLo
     /// <summary>Why the last login has failed, or null.</summary>
     public string? Problem { get; private set; }
 
+    /// <inheritdoc cref="DoorAnswer.IsGuess"/>
+    public bool IsGuess { get; private set; }
+
     /// <summary>Returns null if the login is checked here.</summary>
     /// <param name="isUtf8">See <see cref="DoorLogin.IsUtf8"/>.</param>
     public async ValueTask<DoorAnswer?> AskAsync(SaslStep.Question question, bool isUtf8)
@@ -28,6 +31,7 @@ internal sealed class SessionDoor(ISessionTurns session, string protocol, DoorLo
         Drop();
         var answer = await logins.AskAsync(protocol, question, Describe, session.Connection.Gone).ConfigureAwait(false);
         Problem = answer?.Detail;
+        IsGuess = answer?.IsGuess == true;
         lock (_gate)
         {
             _passage = answer?.Passage;

@@ -215,6 +215,12 @@ internal sealed class LogonGuard(ISessionTurns session, string protocol, EdgeSer
         {
             session.Transcript?.Note($"the login was not passed on: {problem}");
         }
+
+        if (Door is { IsGuess: true })
+        {
+            _why = Door.Problem;
+            Fail(isCounted: true);
+        }
     }
 
     private async ValueTask<SaslAnswer> AskAsync(SaslStep.Question question, ContextSlot context)

@@ -28,6 +28,16 @@ internal sealed class OldMailStore(ISqlEngine engine)
         WHERE old_mail_import.due IS NULL
         """;
 
+    /// <summary>The stored number of the state of an import that somebody has stopped.</summary>
+    public const int StoppedState = 5;
+
+    /// <summary>Stops the imports of the mailboxes in $1 without a clock, at the time of their turn.</summary>
+    public static readonly string StopAll = $"""
+        UPDATE old_mail_import SET secret = NULL, ends = due, due = NULL, turn = turn + 1, state = {StoppedState},
+            problem = NULL, notice = 0
+        WHERE mailbox = ANY ($1) AND due IS NOT NULL
+        """;
+
     private const string End = """
         UPDATE old_mail_import SET secret = NULL, due = NULL, turn = turn + 1, state = $2, problem = $3, ends = $4,
             notice = $5

@@ -29,9 +29,11 @@ internal static class UserImport
         WHERE domain = (SELECT id FROM domain WHERE folded = $1) AND folded = $2
         """;
 
+    // A postmaster without a password counts as new, but may already work here.
     private const string AddMoves = """
         INSERT INTO user_move (mailbox, state)
         SELECT id, $3 FROM account WHERE domain = (SELECT id FROM domain WHERE folded = $1) AND folded = ANY ($2)
+            AND NOT EXISTS (SELECT 1 FROM last_login l WHERE l.account = account.id)
         ON CONFLICT DO NOTHING
         """;
 

@@ -62,6 +62,9 @@ public abstract partial class LifecycleSuite
         await Assert.ThrowsAsync<AuthenticationException>(() => node.LogInAsync(cy, phone.Value.Password));
         using var successor = await node.LogInAsync(cy, NextPassword);
         Assert.Equal(HttpStatusCode.NotFound, await GetAsync(published, cy));
+
+        // The record of the import keeps its mail out of the junk classifier.
+        Assert.Contains("\"stopped\"", await node.OkAsync($"old-mail show {cy} --json"), StringComparison.Ordinal);
         await node.ReceiveAsync(cy);
         await node.WaitForMessagesAsync(cy, 1);
         await node.WaitForMessagesAsync($"bob@{d}", 0);

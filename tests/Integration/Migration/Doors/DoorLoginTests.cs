@@ -82,6 +82,21 @@ public sealed class DoorLoginTests(DoorSite site) : IClassFixture<DoorSite>
     }
 
     [Fact]
+    public void Submission_fails_temporarily_while_pop3_could_not_be_asked_and_the_guess_still_counts()
+    {
+        string ann = site.AddMovingUser(
+            "--imap", $"imaps://{site.Old.Imap}", "--pop3", $"pop3://{FreePort.OnLoopback()}", "--pin", site.Pin,
+            "--force");
+
+        Assert.StartsWith("454", Submit(ann, Pop3Password), StringComparison.Ordinal);
+
+        Node.WaitForLog(
+            line => line.Contains(ann, StringComparison.Ordinal)
+                && line.Contains("refused by the old server", StringComparison.Ordinal),
+            "the failed login is recorded");
+    }
+
+    [Fact]
     public void A_removed_user_does_not_pass_under_a_login_name()
     {
         string ann = site.AddMovingUser();

@@ -1,3 +1,4 @@
+using MailCluster.Storage.Stores.Migration;
 using MailCluster.Storage.Stores.Sharing;
 
 namespace MailCluster.Storage.Stores.Accounts.References;
@@ -61,7 +62,7 @@ internal sealed record WayIn(string Kind, string Title, string Query, params str
         new(
             "old-mail", "Running import of old mail",
             "SELECT mailbox, server FROM old_mail_import WHERE mailbox = ANY ($1) AND due IS NOT NULL",
-            "DELETE FROM old_mail_import WHERE mailbox = ANY ($1) AND due IS NOT NULL"),
+            OldMailStore.StopAll),
         new(
             "administrator", "Administrator login with a password of its own",
             "SELECT o.id, a.name FROM account o JOIN administrator a ON a.tenant = o.tenant "
