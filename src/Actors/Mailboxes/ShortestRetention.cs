@@ -1,3 +1,4 @@
+using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Storage;
 using Microsoft.Extensions.Logging;
 
@@ -20,11 +21,14 @@ public sealed class ShortestRetention
         _options = options;
         _log = log.CreateLogger("MailCluster.Mailboxes");
         _days = options.PresetDays ?? 0;
-        store.Changed += () => _ = LookAsync();
+        store.Changed += () => Pending.Add(LookAsync());
     }
 
     /// <summary>The period in days, or null if no mailbox has one.</summary>
     public int? Days => Volatile.Read(ref _days) is > 0 and var days ? days : null;
+
+    /// <summary>The reloads that a change of limits has started.</summary>
+    internal PendingWork Pending { get; } = new();
 
     /// <summary>
     /// Reloads the value. Call it once before the listeners open. If the store is unavailable, the old value is kept.

@@ -4,6 +4,7 @@ using MailCluster.Actors.Cluster;
 using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Fairness;
 using MailCluster.Actors.Jobs;
+using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Profiles;
 using MailCluster.Actors.Runtime;
 using MailCluster.Actors.Sending;
@@ -67,6 +68,7 @@ internal static class JobServices
             node.GetRequiredService<LoginWatch>().Pending,
             node.GetRequiredService<ProviderUse>().Pending,
             node.GetRequiredService<SendingPolicy>().Pending,
+            node.GetRequiredService<ShortestRetention>().Pending,
             node.GetRequiredService<SmtpTransport>().Prefetches,
             node.GetRequiredService<UsersWithoutKeys>().Pending,
         ];
