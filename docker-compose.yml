@@ -5,7 +5,7 @@
 #   docker compose exec node1 mailcluster domain add example.test
 #   deploy/compose/update.sh        # apply a change to one node after the other
 #
-# The bundled PostgreSQL is a single point of failure. See docs/deployment.md before you use this in production.
+# The bundled PostgreSQL is a single point of failure. See docs/compose.md before you use this in production.
 name: mailcluster
 
 x-node: &node
@@ -60,7 +60,7 @@ x-node-environment: &node-environment
   # The public address of webmail, and whether it uses the console's login. Both are read from .env (docs/webmail.md).
   MailCluster__Console__WebmailUrl:
   MailCluster__Console__WebmailLogin:
-  # Other names for mail clients and MX records (docs/clients.md).
+  # Other names for mail clients and MX records (docs/discovery.md).
   # MailCluster__Discovery__HostName: mail.example.org
   # MailCluster__Outbound__Exchangers__0: mail.example.org
   # Certificates by ACME (docs/tls.md).

@@ -5,7 +5,7 @@
 #   MAILCLUSTER_S3_BUCKET=mail
 #   MAILCLUSTER_S3_REGION=us-east-1
 #
-# Put the access key into deploy/compose/secrets/s3_credentials, as docs/deployment.md describes.
+# Put the access key into deploy/compose/secrets/s3_credentials, as docs/compose.md describes.
 x-node: &node
   environment:
     MailCluster__Store__Objects__Endpoint: ${MAILCLUSTER_S3_ENDPOINT:?Set it in .env to the URL of the S3 server}

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Hands the number of nodes over from Helm to the autoscaler. It changes no pod. No Helm command may be running.
-# Run it before you go from the chart of 0.8.0, or from a fixed size, to an autoscaled revision (docs/deployment.md).
+# Run it before you go from the chart of 0.8.0, or from a fixed size, to an autoscaled revision (docs/helm.md).
 #
 #   hand-over-replicas.sh NAMESPACE RELEASE
 set -euo pipefail

@@ -385,7 +385,7 @@ tests:
             exp_annotations:
               summary: "PostgreSQL refuses the login of node1:8080"
               description: "The node works only while its open connections last. Update the password file, or change Store.ConnectionString and reload."
-              runbook_url: docs/deployment.md#change-the-database-password
+              runbook_url: docs/postgresql.md#change-the-database-password
       - { eval_time: 30m, alertname: MailClusterDatabaseLoginRefused, exp_alerts: [] }
       - eval_time: 18m
         alertname: MailClusterDatabaseDistant

@@ -136,7 +136,7 @@ groups:
         annotations:
           summary: "PostgreSQL refuses the login of {{ $labels.instance }}"
           description: "The node works only while its open connections last. Update the password file, or change Store.ConnectionString and reload."
-          runbook_url: docs/deployment.md#change-the-database-password
+          runbook_url: docs/postgresql.md#change-the-database-password
       - alert: MailClusterDatabaseDistant
         expr: mailcluster_store_round_trip_seconds > 0.05
         for: 15m

@@ -46,7 +46,7 @@ def until(condition, description, seconds=600):
 def manual(heading, text="", page="deployment.md", release="current"):
     """Returns the first block of commands under a heading of the manual that contains the text."""
     content = (BOX / release / "docs" / page).read_text()
-    section = re.search(rf"^##+ {re.escape(heading)}\n(.*?)(?=^##|\Z)", content, re.M | re.S)[1]
+    section = re.search(rf"^#+ {re.escape(heading)}\n(.*?)(?=^##|\Z)", content, re.M | re.S)[1]
     blocks = re.findall(r"```sh\n(.*?)^ *```", section, re.M | re.S)
     return textwrap.dedent(next(block for block in blocks if text in block))
 

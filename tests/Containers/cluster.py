@@ -35,8 +35,8 @@ def create_secrets():
     Path("pgpass").write_text(PASSFILE)
     create_certificate()
     sh(manual("Encrypt the links between nodes", page="cluster.md"))
-    sh(manual("Kubernetes", "create namespace"))
-    sh(manual("Kubernetes", "mailcluster-links"))
+    sh(manual("Kubernetes", "create namespace", page="kubernetes.md"))
+    sh(manual("Kubernetes", "mailcluster-links", page="kubernetes.md"))
 
 
 def get(what):

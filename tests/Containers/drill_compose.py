@@ -11,7 +11,7 @@ from box import ADDRESS, SCRIPTS, Dns, attempt, build_image, check_out, edit, ma
 
 EXEC = "docker compose exec -T node1"
 SETTINGS = "deploy/compose/mailcluster.json"
-UPDATE = manual("Change a Compose cluster", "update.sh")
+UPDATE = manual("Change a Compose cluster", "update.sh", page="compose.md")
 # In seconds: five until Docker kills HAProxy, then its start, its first health checks and the pause between probes.
 PROXY_OUTAGE_MAX = 15
 
@@ -46,7 +46,8 @@ def require_a_build():
 def start(release, build_options):
     """The manual's last command, "user add", would prompt for a password."""
     use(release)
-    commands = manual("Docker Compose", "secrets.sh", release=release).strip().splitlines()[:-1]
+    page = "compose.md" if release == "current" else "deployment.md"
+    commands = manual("Docker Compose", "secrets.sh", page, release).strip().splitlines()[:-1]
     sh("\n".join(commands).replace("--build", build_options))
     mail.add_users(EXEC)
     until(accepts_mail, "HAProxy has found the nodes", 60)
@@ -109,7 +110,7 @@ def change_a_setting():
 def restart_the_proxy():
     idle = mail.log_in(ADDRESS, mail.USERS[0])
     started = time.monotonic()
-    sh("timeout 60 " + manual("Change a Compose cluster", "restart"))
+    sh("timeout 60 " + manual("Change a Compose cluster", "restart", page="compose.md"))
     until(accepts_mail, "HAProxy is back", 60)
     outage = time.monotonic() - started
     step(f"Mail is accepted again after {outage:.1f} s")
@@ -129,7 +130,7 @@ doctor.publish_records(dns, EXEC)
 assert "can read the master key" not in doctor.warnings(f"{EXEC} mailcluster doctor")
 check_client_addresses()
 check_link_port()
-refused(manual("Run a command while the nodes are stopped", "compose"), "still running")
+refused(manual("Run a command while the nodes are stopped", "compose", page="kubernetes.md"), "still running")
 image = running_image()
 assert "Defaults and environment: valid" in sh(f"docker run --rm --network none {image} check-config")
 

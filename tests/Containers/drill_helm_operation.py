@@ -8,7 +8,7 @@ import mail
 from box import BOX, CLIENTS, MX, Dns, attempt, build_image, check_out, edit, manual, refused, sh, step, until
 
 VALUES = Path("cluster/values.yaml")
-UPGRADE = manual("Upgrade and roll back", "helm upgrade")
+UPGRADE = manual("Upgrade and roll back", "helm upgrade", page="helm.md")
 
 
 def install():
@@ -55,7 +55,7 @@ def try_bad_settings():
     ):
         edit(VALUES, old, new)
         refused(UPGRADE, "pre-upgrade")
-        assert reason in sh(manual("Upgrade and roll back", "kubectl logs"))
+        assert reason in sh(manual("Upgrade and roll back", "kubectl logs", page="helm.md"))
         VALUES.write_text(good)
     assert cluster.pod_ids() == pods
 
@@ -94,10 +94,10 @@ def restore(ledgers):
     passfile.write_text(cluster.PASSFILE)
     sh(manual("Back up PostgreSQL", page="backup.md"))
     mail.send(MX, mail.USERS[0], "AfterTheBackup")
-    accept = manual("Run a command while the nodes are stopped", "run-job.sh")
+    accept = manual("Run a command while the nodes are stopped", "run-job.sh", page="kubernetes.md")
     refused(accept, "still running")
 
-    sh(manual("Stop all nodes", "--replicas 0"))
+    sh(manual("Stop all nodes", "--replicas 0", page="kubernetes.md"))
     sh("dropdb --host=db1 --username=mailcluster mailcluster")
     commands = manual("Restore PostgreSQL", "pg_restore", page="backup.md").split("mailcluster store accept-restore")[0]
     # The box has no sudo, and its role may create databases. DatabaseRestoreTests plays the command unchanged.

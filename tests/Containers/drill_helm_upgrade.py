@@ -6,7 +6,7 @@ import cluster
 import mail
 from box import CLIENTS, MX, Dns, attempt, build_image, check_out, manual, sh, step
 
-UPGRADE = manual("Upgrade and roll back", "helm upgrade")
+UPGRADE = manual("Upgrade and roll back", "helm upgrade", page="helm.md")
 
 build_image("previous")
 build_image("current")
@@ -44,7 +44,7 @@ assert "forged mail" in notes
 assert "forged mail" in attempt(f"{cluster.EXEC} mailcluster doctor").stdout
 
 step("Roll back")
-sh(manual("Upgrade and roll back", "helm rollback"))
+sh(manual("Upgrade and roll back", "helm rollback", page="helm.md"))
 assert cluster.versions() == old_versions
 
 step("Upgrade again, and finish")

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace MailCluster.Integration;
 
-/// <summary>Follows docs/cluster.md and docs/deployment.md with real nodes: probes, mutual TLS and pools.</summary>
+/// <summary>Follows docs/cluster.md and docs/postgresql.md with real nodes: probes, mutual TLS and pools.</summary>
 [Collection(nameof(Alone))]
 [Trait("Group", "cluster")]
 public sealed class ClusterOperationTests

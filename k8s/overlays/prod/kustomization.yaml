@@ -5,7 +5,7 @@ kind: Kustomization
 namespace: mailcluster
 resources:
   - ../../base
-# Optional parts; see docs/deployment.md. A new cluster should have a master key.
+# Optional parts; see docs/kubernetes.md. A new cluster should have a master key.
 # components:
 #   - ../../components/master-key
 #   - ../../components/acme

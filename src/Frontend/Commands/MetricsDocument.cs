@@ -22,7 +22,7 @@ internal static class MetricsDocument
         `reason="other"` and `destination="other"`.
 
         The two `mailcluster_outbound_queue_` gauges always have `destination="other"`. Each other
-        [destination](outbound.md#see-which-destinations-are-behind) has its series only while mail waits for it.
+        [destination](queue.md#see-which-destinations-are-behind) has its series only while mail waits for it.
 
         | Metric | Type | Description |
         |---|---|---|

@@ -41,7 +41,7 @@ public sealed class ListenerTests
     [Fact]
     public async Task The_example_of_the_manual_changes_closes_and_adds_a_listener()
     {
-        var example = Repository.Read("docs/deployment.md").Split("```yaml\nlisteners:")[1].Split("```")[0];
+        var example = Repository.Read("docs/helm.md").Split("```yaml\nlisteners:")[1].Split("```")[0];
         var manifests = await Chart.RenderAsync($$"""
             listeners:{{example}}
             services: { loadBalancerClass: example.net/lb, loadBalancerSourceRanges: { clients: [192.0.2.0/24] } }

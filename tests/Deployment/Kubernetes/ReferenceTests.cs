@@ -162,7 +162,7 @@ public sealed class ReferenceTests
         Assert.Equal(volumes.Keys.Concat(claims).Order(), mounts.Values.Order());
         Assert.All(volumes.Values.Where(volume => volume["configMap"] is not null), volume => Assert.Contains(
             overlay.Of("ConfigMap"), map => Manifests.NameOf(map) == volume["configMap"]!["name"].Text()));
-        var documentation = Repository.Read("docs/deployment.md");
+        var documentation = Repository.Read("docs/kubernetes.md");
         Assert.All(SecretsOf(overlay), secret => Assert.Contains($"`{secret}`", documentation,
             StringComparison.Ordinal));
 

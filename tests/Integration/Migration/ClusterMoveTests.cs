@@ -8,7 +8,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Migration;
 
-/// <summary>Moves a tenant between clusters on PostgreSQL with the commands of docs/moving.md, under load.</summary>
+/// <summary>Moves a tenant between clusters on PostgreSQL with the commands of docs/move-cluster.md, under load.</summary>
 [Collection(nameof(Serial))]
 [Trait("Group", "imports")]
 [Trait("Tier", "drill")]
@@ -175,7 +175,7 @@ public sealed partial class ClusterMoveTests(ITestOutputHelper output) : IDispos
         },
         stop);
 
-    private ManualSteps ManualFor(NodeCluster old, Node node) => new("moving.md", Heading, new()
+    private ManualSteps ManualFor(NodeCluster old, Node node) => new("move-cluster.md", Heading, new()
     {
         ["Example Ltd"] = old.Admin(1, "tenant", "list").Split('\t')[0],
         ["/srv/move"] = _workplace.File("export"),

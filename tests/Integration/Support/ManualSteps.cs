@@ -13,7 +13,7 @@ internal sealed partial class ManualSteps
     public ManualSteps(string page, string heading, Dictionary<string, string> examples)
     {
         string section = File.ReadAllText(Path.Combine(Programs.Root, "docs", page))
-            .Split($"\n## {heading}\n")[1].Split("\n## ")[0].Replace("\\\n", " ", StringComparison.Ordinal);
+            .Split($"# {heading}\n")[1].Split("\n## ")[0].Replace("\\\n", " ", StringComparison.Ordinal);
         _commands = new(section.Split('\n').Select(line => line.Split(" # ")[0].Trim())
             .Where(line => line.StartsWith("mailcluster ", StringComparison.Ordinal)));
         _examples = examples;

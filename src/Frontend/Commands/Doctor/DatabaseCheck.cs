@@ -48,7 +48,7 @@ internal sealed class DatabaseCheck(DoctorContext context) : IAsyncDisposable
                 .. await CheckConnectionsAsync(_opened, cancellationToken),
                 .. await DatabaseTimes.CheckAsync(_opened, context.Time, cancellationToken),
                 .. _opened.Advice.Select(advice => Finding.Warning(
-                    subject, advice, "Change this setting in postgresql.conf, or accept the risk (see deployment.md).")),
+                    subject, advice, "Change this setting in postgresql.conf, or accept the risk (see postgresql.md).")),
             ];
         }
         catch (UnauthorizedAccessException)

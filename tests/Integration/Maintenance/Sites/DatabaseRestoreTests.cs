@@ -4,7 +4,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Maintenance.Sites;
 
-/// <summary>Plays the PostgreSQL commands of backup.md, with the role that deployment.md creates.</summary>
+/// <summary>Plays the PostgreSQL commands of backup.md, with the role that postgresql.md creates.</summary>
 [Collection(nameof(Serial))]
 [Trait("Group", "objects")]
 public sealed class DatabaseRestoreTests : IDisposable

@@ -63,10 +63,10 @@ internal sealed partial class Site : IDisposable
 
     public Node Node => _node ?? throw new InvalidOperationException("The node does not run.");
 
-    /// <summary>Creates the role and the database as deployment.md does, and starts the node.</summary>
+    /// <summary>Creates the role and the database as postgresql.md does, and starts the node.</summary>
     public void Install(int users)
     {
-        Play(ManualBlock.Find("deployment.md", "PostgreSQL", "createuser"));
+        Play(ManualBlock.Find("postgresql.md", "PostgreSQL", "createuser"));
         Settings.SeedUsers = users;
         StartNode();
         Settings.SeedUsers = 0;

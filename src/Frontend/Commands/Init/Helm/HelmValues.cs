@@ -23,7 +23,7 @@ internal static class HelmValues
           enabled: {{(request.Answers.UsesRspamd ? "true" : "false")}}
         # CPU needs metrics-server, and the utilization needs prometheus-adapter. Without the adapter, set
         # utilizationPercent to 0, or no node is ever removed.
-        # PostgreSQL must allow the connections of autoscaling.maxReplicas nodes (see deployment.md).
+        # PostgreSQL must allow the connections of autoscaling.maxReplicas nodes (see postgresql.md).
         autoscaling:
           cpuPercent: 70
           utilizationPercent: 70
