@@ -50,7 +50,7 @@ else
   install -D -m 0644 deploy/debian/mailcluster.json "$root/etc/mailcluster/mailcluster.json"
   # The pages keep the layout of the repository, so that their relative links work.
   manual=$root/usr/share/doc/mailcluster
-  install -d "$manual/docs/decisions"
+  install -d "$manual"
   "$program" licenses >"$manual/copyright"
   "$program" licenses --sbom >"$manual/mailcluster.cdx.json"
   chmod 0644 "$manual/copyright" "$manual/mailcluster.cdx.json"
@@ -58,9 +58,8 @@ else
   install -D -m 0644 deploy/fail2ban/mailcluster.conf "$root/usr/share/mailcluster/fail2ban/mailcluster.conf"
   install -m 0644 deploy/helm/mailcluster/files/roundcube.php "$root/usr/share/mailcluster"
   install -m 0644 src/Web/Assets/htmx-license.txt "$manual"
-  find docs -maxdepth 1 -type f -exec install -m 0644 -t "$manual/docs" {} +
+  find docs -type f -exec install -D -m 0644 {} "$manual/{}" \;
   install -D -m 0644 -t "$manual/scenarios" scenarios/*.json
-  install -m 0644 docs/decisions/*.md "$manual/docs/decisions"
   # A comment in the packaged configuration names this path.
   ln -s docs/configuration.md "$manual/configuration.md"
   # What the program says of itself, for man(1) and for the shells.

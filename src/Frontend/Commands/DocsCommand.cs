@@ -15,7 +15,7 @@ internal static class DocsCommand
         configuration.SetAction(_ => terminal.Output.Write(ConfigurationDocument.Write()));
         var metrics = new Command("metrics", "docs/metrics.md");
         metrics.SetAction(async (_, _) => terminal.Output.Write(await MetricsDocument.WriteAsync()));
-        var commands = new Command("commands", "docs/commands.md");
+        var commands = new Command("commands", "All commands, on one page");
         commands.SetAction(_ => terminal.Output.Write(CommandReference.Write(root())));
         var manual = new Command("man", "mailcluster.1, for man(1)");
         manual.SetAction(_ => terminal.Output.Write(ManualPage.Write(root())));
