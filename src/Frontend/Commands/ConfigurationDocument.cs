@@ -30,8 +30,7 @@ internal static class ConfigurationDocument
           The program reports all errors together, each with its key, value and allowed values, and exits with code 78.
         - Setting a list replaces the whole default list.
         - Where the table allows it, `null` in the file or `"unlimited"` in the file or environment removes a limit.
-        - A duration is `"hh:mm:ss"`, `"d.hh:mm:ss"`, or a number with a unit: `"30s"`, `"5m"`, `"1h30m"`, `"7d"`.
-        - A size is a number of bytes, or a number with a unit: `"64K"`, `"35MB"`, `"1.5GiB"`. Units are powers of 1024.
+        - [Sizes and durations](values.md) are strings such as `"8MiB"` and `"30d"`. A whole number takes no unit.
         - Endpoints are `address:port`, separated by commas. With port 0, the system picks a port, and
           `--ready-file` reports it.
         - Relative paths start at the working directory.
@@ -58,8 +57,10 @@ internal static class ConfigurationDocument
                 continue;
             }
 
+            var allowed = Cell(ReferenceValues.Allowed(definition));
+            var preset = Cell(ReferenceValues.Default(definition));
             output.Append(
-                $"| `{definition.Key}` | {Cell(definition.Allowed)} | {Cell(definition.Default)} | {Cell(definition.Why)} | {Force(definition)} |\n");
+                $"| `{definition.Key}` | {allowed} | {preset} | {Cell(definition.Why)} | {Force(definition)} |\n");
         }
 
         return output.ToString();
