@@ -4,7 +4,7 @@ using Xunit;
 namespace MailCluster.Tidy.Tests;
 
 /// <summary>
-/// Each command needs one file, one table row, at least one transcript and a line in docs/rfc.md (CONTRIBUTING.md).
+/// Each command needs one file, one table row, at least one transcript and a line in docs/rfc.md (extending.md).
 /// </summary>
 public sealed partial class CommandTests
 {

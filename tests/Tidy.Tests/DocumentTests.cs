@@ -47,6 +47,20 @@ public sealed partial class DocumentTests
             select $"{file}: #{link.Groups[2].Value} is no heading of {target}");
 
     [Fact]
+    public void Every_published_link_still_leads_to_its_page_and_heading() => Offences.None(
+        Repository.Lines("tests/Tidy.Tests/published-links.txt")
+            .Where(line => !line.StartsWith('#') && !LeadsIntoManual(line)));
+
+    [Fact]
+    public void Every_link_in_a_message_or_a_deployed_file_leads_to_its_page_and_heading() =>
+        Offences.None(
+            from file in Repository.Files
+            where Shipped().IsMatch(file)
+            from link in ManualLink().Matches(Repository.Read(file))
+            where !LeadsIntoManual(link.Groups["link"].Value)
+            select $"{file}: {link.Value}");
+
+    [Fact]
     public void Every_path_in_a_document_exists()
     {
         HashSet<string> exempt = Exemptions.Of("document-path");
@@ -115,6 +129,14 @@ public sealed partial class DocumentTests
 
     private static IEnumerable<string> Decisions() => Repository.Files.Where(file => DecisionFile().IsMatch(file));
 
+    /// <param name="link">A page under docs/, with or without an anchor.</param>
+    private static bool LeadsIntoManual(string link)
+    {
+        string[] parts = link.Split('#');
+        string page = $"docs/{parts[0]}";
+        return Repository.Exists(page) && (parts.Length == 1 || Headings(page).Contains(parts[1]));
+    }
+
     private static HashSet<string> Headings(string file) =>
         [.. Repository.Lines(file).Where(line => line.StartsWith('#'))
             .Select(line => NotInAnchor().Replace(line.TrimStart('#').Trim().ToLowerInvariant(), "")
@@ -139,6 +161,12 @@ public sealed partial class DocumentTests
 
     [GeneratedRegex(@"\]\(([^)#\s]*)#([^)]+)\)")]
     private static partial Regex Anchor();
+
+    [GeneratedRegex(@"^(src/.*\.(cs|razor)|(deploy|k8s|scenarios)/.*|docker-compose\.yml)$")]
+    private static partial Regex Shipped();
+
+    [GeneratedRegex(@"(docs/|\bsee )(?<link>(decisions/)?[a-z0-9-]+\.md(#[a-z0-9-]+)?)")]
+    private static partial Regex ManualLink();
 
     [GeneratedRegex("`([^`\n]+)`")]
     private static partial Regex CodeSpan();
