@@ -19,6 +19,7 @@ chromium='chromium-headless-shell:chromium-headless-shell'
 gssapi=('/usr/lib*/*/gssntlmssp/gssntlmssp.so:gss-ntlmssp')
 clients=("${readers[@]}" "${gssapi[@]}" swaks:swaks '/usr/lib/*/perl5/*/Net/SSLeay.pm:libnet-ssleay-perl' mpop:mpop
   fetchmail:fetchmail msmtp:msmtp gsasl:gsasl)
+mkdocs=(/usr/bin/mkdocs:mkdocs /usr/share/mkdocs/themes/material:mkdocs-material)
 dateutil=/usr/lib/python3/dist-packages/dateutil:python3-dateutil
 
 needs() {
@@ -27,7 +28,7 @@ needs() {
     return
   fi
   case $1 in
-    Lint) echo flake8:flake8 mypy:mypy shellcheck:shellcheck ;;
+    Lint) echo flake8:flake8 mypy:mypy shellcheck:shellcheck "${mkdocs[@]}" ;;
     Shared.Tests) echo sieve-test:dovecot-sieve ;;
     Actors.Tests) echo "${basics[@]}" pgbouncer:pgbouncer ;;
     Remote.Tests) echo /usr/sbin/opendkim:opendkim openssl:openssl smtp-sink:postfix ;;
@@ -47,7 +48,7 @@ needs() {
     cluster) echo "${basics[@]}" faketime:faketime tmux:tmux promtool:prometheus ;;
     failover) echo "${basics[@]}" "${readers[@]}" smtp-source:postfix; needs browsers ;;
     browsers)
-      echo "${basics[@]}" "$chromium" php:php-cli oathtool:oathtool
+      echo "${basics[@]}" "$chromium" php:php-cli oathtool:oathtool "${mkdocs[@]}"
       echo /usr/share/roundcube/plugins/archive/archive.php:roundcube-plugins
       echo /usr/share/roundcube/bin/gc.sh:roundcube-core /usr/share/doc/roundcube-sqlite3:roundcube-sqlite3 ;;
     console) echo "${basics[@]}" "$chromium" oathtool:oathtool ;;

@@ -1,0 +1,51 @@
+"""Adapts the pages, which are written in GitHub's Markdown, to the places where Python-Markdown differs."""
+import re
+from collections.abc import Iterator
+
+from mkdocs.config.defaults import MkDocsConfig
+from mkdocs.structure.files import Files
+from mkdocs.structure.pages import Page
+
+LIST_MARKER = re.compile(r"(?:[-*]|\d+\.) ")
+CODE_SPAN = re.compile(r"`[^`]+`")
+LEVEL = "    "
+
+
+def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Files) -> str:
+    lines = indent_lists(markdown.splitlines())
+    return "\n".join(unescape_table_code(line) for line in lines)
+
+
+def indent_lists(lines: list[str]) -> Iterator[str]:
+    """GitHub aligns the content of a list item with its text. Python-Markdown needs four spaces for each level."""
+    columns: list[int] = []  # where the text of each open item begins
+    is_in_code = False
+    follows_item = False
+    for line in lines:
+        text = line.lstrip(" ")
+        if not text:
+            follows_item = False
+            yield line
+            continue
+        indentation = len(line) - len(text)
+        depth = len(columns)
+        while columns and indentation < columns[-1] and not is_in_code:
+            columns.pop()
+        marker = None if is_in_code else LIST_MARKER.match(text)
+        # After a paragraph or a block of code, Python-Markdown recognizes an item only behind an empty line.
+        if marker and not follows_item and (depth > 0 or indentation == 0):
+            yield ""
+        yield LEVEL * len(columns) + line[columns[-1] if columns else 0:]
+        if marker:
+            columns.append(indentation + marker.end())
+            follows_item = True
+        elif text.startswith("```"):
+            is_in_code = not is_in_code
+            follows_item = False
+
+
+def unescape_table_code(line: str) -> str:
+    """In a table, GitHub needs a backslash before a bar even in a code span. Python-Markdown would show it."""
+    if not line.lstrip().startswith("|"):
+        return line
+    return CODE_SPAN.sub(lambda span: span[0].replace("\\|", "|"), line)
