@@ -159,7 +159,7 @@ def totals_tables(mailbox: Mailbox, costs: Costs) -> list[str]:
     setups = {"No object store; all mail is listed and searched": mailbox.database_alone,
               "An object store without cold mail; all mail is listed and searched": mailbox.database_unpacked,
               "Cold mail; all of it stays listed and searched": mailbox.database_all_cached,
-              "Cold mail, as assumed above": mailbox.database}
+              "Cold mail, as assumed below": mailbox.database}
     capacities = [[name, size(value), rounded(DATABASE_BYTES_MAX / value)] for name, value in setups.items()]
     hosts = [host_totals(mailboxes, mailbox, costs) for mailboxes in HOSTS]
     totals = [[name, *(host[name] for host in hosts)] for name in hosts[0]]

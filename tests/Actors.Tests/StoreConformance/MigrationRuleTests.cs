@@ -56,6 +56,6 @@ public sealed class MigrationRuleTests
         var statements = script.Statements();
         return statements.All(statement => MigrationScript.ConcurrentIndexOf(statement) is not null) ? []
             : statements.Where(statement => !allowed.Any(pattern => Regex.IsMatch(statement, "^" + pattern)))
-                .Select(statement => $"{script.Name} breaks the rules in CONTRIBUTING.md: {statement}");
+                .Select(statement => $"{script.Name} breaks the rules in docs/extending.md: {statement}");
     }
 }
