@@ -71,5 +71,7 @@ internal static class ConfigurationDocument
         : NotInForce.Find(definition.Key, StoreKind.Sqlite) is { } cluster ? $"with {cluster.Waits}"
         : ReloadableKeys.Includes(definition.Key) ? "on reload" : "on restart";
 
-    private static string Cell(string text) => text.Replace("|", "\\|", StringComparison.Ordinal);
+    private static string Cell(string text) => text
+        .Replace("\\", "\\\\", StringComparison.Ordinal)
+        .Replace("|", "\\|", StringComparison.Ordinal);
 }

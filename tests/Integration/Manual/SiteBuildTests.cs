@@ -60,7 +60,7 @@ public sealed class SiteBuildTests : IDisposable
     }
 
     [Fact]
-    public void Lists_and_tables_are_rendered_as_on_GitHub()
+    public void Lists_escapes_and_tables_are_rendered_as_on_GitHub()
     {
         ToolResult build = Build("""
             1. First:
@@ -73,6 +73,9 @@ public sealed class SiteBuildTests : IDisposable
             2. Second:
                - inner
 
+            It logs event
+            3404. A login is an \<address>.
+
             | a |
             |---|
             | `x\|y` |
@@ -83,6 +86,7 @@ public sealed class SiteBuildTests : IDisposable
         Assert.Matches(
             @"(?s)<ol>\s*<li>\s*<p>First:.*one.*More text.</p>\s*</li>\s*<li>\s*<p>Second:.*<li>inner</li>.*</ol>",
             html);
+        Assert.Contains("event\n3404. A login is an &lt;address&gt;.", html, StringComparison.Ordinal);
         Assert.Contains("<td><code>x|y</code></td>", html, StringComparison.Ordinal);
     }
 

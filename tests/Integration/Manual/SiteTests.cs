@@ -43,7 +43,7 @@ public sealed class SiteTests : IDisposable
         ConcurrentBag<string> requests = [];
         page.Request += (_, sent) => requests.Add(sent.Request.Url);
 
-        await page.GoToAsync($"{site.Url}index.html");
+        await page.GoToAsync($"{site.Url}glossary.html");
         foreach ((string question, string expected) in Questions)
         {
             string[] found = await SearchAsync(page, question);

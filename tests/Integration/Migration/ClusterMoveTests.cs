@@ -8,7 +8,7 @@ using Xunit;
 
 namespace MailCluster.Integration.Migration;
 
-/// <summary>Moves a tenant between clusters on PostgreSQL with the commands of docs/move-cluster.md, under load.</summary>
+/// <summary>Moves a tenant between clusters on PostgreSQL as docs/move-cluster.md says, under load.</summary>
 [Collection(nameof(Serial))]
 [Trait("Group", "imports")]
 [Trait("Tier", "drill")]

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace MailCluster.Frontend.Tests.Admin.RouteReference;
 
-/// <summary>Describes schemas. Each named type is listed on the first page that uses it, and others link there.</summary>
+/// <summary>Describes schemas. A named type is listed on the first page that uses it.</summary>
 internal sealed class SchemaText(JsonObject schemas)
 {
     private readonly Dictionary<string, string> _pageOfType = [];
