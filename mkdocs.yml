@@ -32,6 +32,7 @@ hooks:
   - site/github_markdown.py
   - site/link_check.py
   - site/search_index.py
+  - site/setting_anchors.py
 
 watch: [site, CHANGELOG.md, CONTRIBUTING.md, SECURITY.md]
 

@@ -20,6 +20,8 @@ class PageLinks(HTMLParser):
         self.feed(file.read_text(encoding="utf-8"))
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
+        if ("rel", "canonical") in attrs:
+            return  # "mkdocs serve" adds this link, which a browser does not load.
         for name, value in attrs:
             if value is None:
                 continue

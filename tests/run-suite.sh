@@ -140,8 +140,8 @@ run_fuzz() {
 }
 
 run_lint() {
-  if ! type flake8 mypy shellcheck >/dev/null; then
-    printf 'Lint\tflake8, mypy or shellcheck is not installed\n' >>"$results.skips"
+  if ! type flake8 mypy shellcheck mkdocs >/dev/null; then
+    printf 'Lint\tflake8, mypy, shellcheck or mkdocs is not installed\n' >>"$results.skips"
   elif tests/lint.sh; then
     passed=1
   else

@@ -165,7 +165,7 @@ public sealed partial class DocumentTests
     [GeneratedRegex(@"^(src/.*\.(cs|razor)|(deploy|k8s|scenarios)/.*|docker-compose\.yml)$")]
     private static partial Regex Shipped();
 
-    [GeneratedRegex(@"(docs/|\bsee )(?<link>(decisions/)?[a-z0-9-]+\.md(#[a-z0-9-]+)?)")]
+    [GeneratedRegex(@"(docs/|[ (])(?<link>(decisions/)?[a-z0-9-]+\.md(#[a-z0-9-]+)?)")]
     private static partial Regex ManualLink();
 
     [GeneratedRegex("`([^`\n]+)`")]

@@ -71,7 +71,7 @@ internal static class ConfigurationDocument
         : NotInForce.Find(definition.Key, StoreKind.Sqlite) is { } cluster ? $"with {cluster.Waits}"
         : ReloadableKeys.Includes(definition.Key) ? "on reload" : "on restart";
 
-    private static string Cell(string text) => text
-        .Replace("\\", "\\\\", StringComparison.Ordinal)
-        .Replace("|", "\\|", StringComparison.Ordinal);
+    /// <summary>Escapes what Markdown would read as emphasis, a tag or the cell's end. Links are kept.</summary>
+    private static string Cell(string text) =>
+        string.Concat(text.Select(static c => c is '\\' or '|' or '*' or '<' ? $"\\{c}" : $"{c}"));
 }

@@ -59,6 +59,17 @@ public sealed class SiteBuildTests : IDisposable
         Assert.Contains("does not list other.md", build.Output, StringComparison.Ordinal);
     }
 
+    /// <summary>"mkdocs serve" sets the address too.</summary>
+    [Fact]
+    public void The_sites_own_address_does_not_fail_the_build()
+    {
+        File.AppendAllText(_workplace.File("mkdocs.yml"), "site_url: http://127.0.0.1:8000/\n");
+
+        ToolResult build = Build("");
+
+        Assert.True(build.ExitCode == 0, build.Output);
+    }
+
     [Fact]
     public void Lists_escapes_and_tables_are_rendered_as_on_GitHub()
     {

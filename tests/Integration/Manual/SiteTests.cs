@@ -23,6 +23,7 @@ public sealed class SiteTests : IDisposable
         ("account is sending spam, password stolen", "switches.html"),
         ("set mailbox quota", "tenants.html"),
         ("roll back an upgrade", "upgrading.html"),
+        ("Imap.MaxMessageSize", "configuration.html"),
     ];
 
     private static readonly string[] WidePages =

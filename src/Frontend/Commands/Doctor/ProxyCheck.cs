@@ -56,7 +56,7 @@ internal static class ProxyCheck
                 $"{hidden} of the last day's {total} connections came from private addresses such as this one. If it "
                 + "is a proxy, it hides the clients' addresses from SPF, block lists and limits.",
                 "Make the proxy keep the address, or turn on its PROXY protocol and name it in each listener's "
-                + "ProxyProtocolFrom (see deployment.md). Ignore this if these are real clients or health checks."),
+                + "ProxyProtocolFrom (see kubernetes.md). Ignore this if these are real clients or health checks."),
         ];
     }
 

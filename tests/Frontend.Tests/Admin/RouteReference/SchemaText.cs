@@ -25,7 +25,7 @@ internal sealed class SchemaText(JsonObject schemas)
             return LinkTo(((string)reference!).Split('/')[^1]);
         }
 
-        if ((schema["oneOf"] ?? schema["anyOf"] ?? schema["allOf"]) is JsonArray choices)
+        if ((schema["oneOf"] ?? schema["anyOf"]) is JsonArray choices)
         {
             return string.Join(" or ", choices.Select(Describe).OrderBy(text => text == "null"));
         }
@@ -41,7 +41,8 @@ internal sealed class SchemaText(JsonObject schemas)
             JsonValue one => [(string)one!],
             _ => ["any value"],
         };
-        return string.Join(" or ", types.Select(type => DescribeAs(type, schema)));
+        var separator = types[0] is "array" or "object" ? ", or " : " or ";
+        return string.Join(separator, types.Select(type => DescribeAs(type, schema)));
     }
 
     /// <summary>Appends the types that this page was the first to use, and those that they use in turn.</summary>
