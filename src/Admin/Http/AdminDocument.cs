@@ -1,5 +1,8 @@
 using System.Text;
-using Microsoft.AspNetCore.Mvc;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using MailCluster.Admin.Http.Document;
 using Microsoft.AspNetCore.OpenApi;
 using Microsoft.OpenApi;
 
@@ -10,7 +13,26 @@ internal static class AdminDocument
 {
     private const string Scheme = "adminToken";
 
-    public static void AddAdminDocument(this IServiceCollection services) => services.AddOpenApi("v1", options =>
+    public static void AddAdminDocument(this IServiceCollection services)
+    {
+        services.AddSingleton<SchemaContracts>();
+        services.AddOpenApi("v1", Configure);
+        services.AddOptions<OpenApiOptions>("v1").Configure<SchemaContracts>(
+            static (options, contracts) => options.CreateSchemaReferenceId = contracts.NameOf);
+    }
+
+    /// <summary>Builds the document once. MapOpenApi would build it for each request, and anybody may ask.</summary>
+    public static void MapAdminDocument(this IEndpointRouteBuilder routes)
+    {
+        var json = new Lazy<Task<byte[]>>(() => Task.Run(() => BuildAsync(routes.ServiceProvider)));
+        routes.MapGet("/openapi/v1.json", async context =>
+        {
+            context.Response.ContentType = "application/json;charset=utf-8";
+            await context.Response.Body.WriteAsync(await json.Value, context.RequestAborted);
+        }).ExcludeFromDescription();
+    }
+
+    private static void Configure(OpenApiOptions options)
     {
         options.OpenApiVersion = OpenApiSpecVersion.OpenApi3_1;
         options.AddDocumentTransformer((document, _, _) =>
@@ -20,7 +42,8 @@ internal static class AdminDocument
                 Title = "MailCluster node",
                 Version = "v1",
                 Description =
-                    "Manages the domains, users, aliases, mailboxes, quotas and queue of a running node. Errors are problem details (RFC 9457).",
+                    "Manages the tenants, domains, users, mailboxes and queue of a running node. Errors are problem "
+                    + "details (RFC 9457). Later versions may add routes, fields of responses, and values of enums.",
             };
             document.Servers = [];
             document.Components ??= new OpenApiComponents();
@@ -34,19 +57,6 @@ internal static class AdminDocument
             };
             return Task.CompletedTask;
         });
-        options.AddSchemaTransformer((schema, context, _) =>
-        {
-            if (context.JsonTypeInfo.Type == typeof(ProblemDetails))
-            {
-                schema.Properties![AdminResults.CodeField] = new OpenApiSchema
-                {
-                    Type = JsonSchemaType.String,
-                    Description = "The kind of error, such as exists or limit-reached. Unlike the texts, it is stable",
-                };
-            }
-
-            return Task.CompletedTask;
-        });
         options.AddOperationTransformer((operation, context, _) =>
         {
             if (context.Description.RelativePath?.StartsWith(
@@ -58,21 +68,23 @@ internal static class AdminDocument
 
             return Task.CompletedTask;
         });
-    });
+    }
 
-    /// <summary>Builds the document once. MapOpenApi would build it for each request, and anybody may ask.</summary>
-    public static void MapAdminDocument(this IEndpointRouteBuilder routes)
+    private static async Task<byte[]> BuildAsync(IServiceProvider services)
     {
-        var json = new Lazy<Task<byte[]>>(() => Task.Run(async () =>
+        var generated = await services.GetRequiredKeyedService<IOpenApiDocumentProvider>("v1")
+            .GetOpenApiDocumentAsync();
+        var document = JsonNode.Parse(await generated.SerializeAsJsonAsync(OpenApiSpecVersion.OpenApi3_1))!.AsObject();
+        var contracts = services.GetRequiredService<SchemaContracts>().ByName;
+        ExactTypes.Apply(document);
+        ParameterTexts.Apply(document);
+        ChoiceTable.Create().Apply(document, contracts);
+        ResponseSchemas.Apply(document, contracts);
+        ErrorResponses.Apply(document);
+        return Encoding.UTF8.GetBytes(document.ToJsonString(new JsonSerializerOptions
         {
-            var document = await routes.ServiceProvider.GetRequiredKeyedService<IOpenApiDocumentProvider>("v1")
-                .GetOpenApiDocumentAsync();
-            return Encoding.UTF8.GetBytes(await document.SerializeAsJsonAsync(OpenApiSpecVersion.OpenApi3_1));
+            WriteIndented = true,
+            Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         }));
-        routes.MapGet("/openapi/v1.json", async context =>
-        {
-            context.Response.ContentType = "application/json;charset=utf-8";
-            await context.Response.Body.WriteAsync(await json.Value, context.RequestAborted);
-        }).ExcludeFromDescription();
     }
 }

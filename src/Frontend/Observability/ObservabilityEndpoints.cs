@@ -1,11 +1,11 @@
-using System.ComponentModel;
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Serialization;
 using Prometheus;
 
 namespace MailCluster.Frontend.Observability;
 
 internal sealed record HealthReport(
-    [property: Description("\"live\", \"failed\", \"ready\", \"degraded\" or \"not ready\".")] string Status,
+    [property: AllowedValues("live", "failed", "ready", "degraded", "not ready")] string Status,
     IReadOnlyList<string> Reasons);
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]

@@ -16,7 +16,7 @@ internal sealed record KnownProvider(string Name, string ImapHost, string[] Doma
         "microsoft", "outlook.office365.com", ["outlook.com", "hotmail.com", "live.com", "msn.com"],
         ["outlook.com", "office365.com", "mx.microsoft"]);
 
-    private static KnownProvider[] All => [Gmail, ICloud, Microsoft];
+    public static KnownProvider[] All => [Gmail, ICloud, Microsoft];
 
     /// <param name="domain">In lower case.</param>
     public static KnownProvider? OfDomain(string domain) => Array.Find(All, one => one.Domains.Contains(domain));

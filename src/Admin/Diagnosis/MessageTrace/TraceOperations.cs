@@ -22,12 +22,17 @@ internal sealed class TraceOperations(
     private const int DomainsMax = 10_000;
     private const int TopCount = 10;
 
+    /// <summary>Names an event that a later version has recorded.</summary>
+    public const string UnknownEvent = "unknown";
+
     private static readonly ImmutableArray<(TraceKind Kind, string Name)> Names =
     [
         (TraceKind.Delivered, "delivered"), (TraceKind.Waiting, "waiting"), (TraceKind.Refused, "refused"),
         (TraceKind.Fetched, "fetched"), (TraceKind.Removed, "removed"), (TraceKind.LoginFailed, "login-failed"),
         (TraceKind.Erased, "erased"), (TraceKind.Sent, "sent"), (TraceKind.Returned, "returned"),
     ];
+
+    public static IEnumerable<string> EventNames => Names.Select(static one => one.Name);
 
     public static bool IsEvent(string name) => Names.Any(one => one.Name == name);
 
@@ -198,7 +203,7 @@ internal sealed class TraceOperations(
         var isMail = kind is TraceKind.Delivered or TraceKind.Waiting or TraceKind.Refused;
         return new(
             what.Time,
-            Names.FirstOrDefault(one => one.Kind == kind).Name ?? "unknown",
+            Names.FirstOrDefault(one => one.Kind == kind).Name ?? UnknownEvent,
             what.Message == default ? null : what.Message.Value.ToString("X", CultureInfo.InvariantCulture),
             mailbox,
             Given(what.Source),

@@ -14,7 +14,8 @@ internal sealed record OldMailLogin(
     public override string ToString() => $"{User} at {Server}";
 }
 
-/// <summary>The numbers of this and the following enums are stored, so new values go to the end.</summary>
+/// <summary>The state of an import of old mail.</summary>
+/// <remarks>The numbers of this and the following enums are stored, so new values go to the end.</remarks>
 [JsonConverter(typeof(JsonStringEnumConverter<OldMailState>))]
 internal enum OldMailState
 {
