@@ -2,6 +2,7 @@ using MailCluster.Actors.JunkControl;
 using MailCluster.Admin.Domains.Certificates;
 using MailCluster.Admin.Domains.ClientDiscovery;
 using MailCluster.Admin.Domains.DnsPublishing;
+using MailCluster.Admin.Domains.DnsRecords;
 using MailCluster.Admin.Domains.DomainSetups;
 using MailCluster.Admin.Domains.HostedRouting;
 using MailCluster.Admin.Domains.RelayDomains;
@@ -31,6 +32,7 @@ internal static class DomainsChoices
         string[] recordTypes = ["MX", "TXT", "SRV", "CNAME"];
         choices.Property<DomainRecordView>(view => view.Type, recordTypes);
         choices.Property<DomainRecordView>(view => view.State, Words.Of<RecordState>());
+        choices.Property<MxStateView>(view => view.State, Words.Of(except: [RecordState.Right, RecordState.Unknown]));
         choices.Property<RecordChangeView>(view => view.Type, recordTypes);
         choices.Property<RecordChangeView>(view => view.Replace, RecordGroup.All);
         choices.Property<PublishingRequest>(request => request.Replace, RecordGroup.All);

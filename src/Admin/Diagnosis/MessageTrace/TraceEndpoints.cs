@@ -25,7 +25,16 @@ internal static class TraceEndpoints
                     TracedMessageOperations messages, CancellationToken cancel) =>
                     messages.ListAsync(caller, request, page, cancel).OkAsync())
             .Describe("listTracedMessages", "Lists messages with the outcome for each recipient, newest first", 404)
-            .WithDescription("Takes neither event nor reason. With until, the outcomes are those of that time.");
+            .WithDescription("Takes neither event nor reason. With until, the outcomes are those of that time.")
+            .AddOpenApiOperationTransformer((operation, _, _) =>
+            {
+                operation.Parameters =
+                [
+                    .. operation.Parameters!.Where(static parameter =>
+                        parameter.Name is not (nameof(TraceRequest.Event) or nameof(TraceRequest.Reason))),
+                ];
+                return Task.CompletedTask;
+            });
         api.MapGet("/tenants/{name}/trace",
                 (string name, Caller caller, TracedMessageOperations messages, CancellationToken cancel) =>
                     messages.GetSettingsAsync(caller, name, cancel).OkAsync())

@@ -41,11 +41,13 @@ internal static class DocumentNodes
         (body?["content"]).Members().Select(static media => media.Value["schema"]).OfType<JsonObject>();
 
     public static IEnumerable<JsonObject> RequestSchemas(this JsonObject document) =>
-        document.Operations().SelectMany(static route => route.Operation["requestBody"].ContentSchemas());
+        BodiesOf(document).Select(static body => FormsOf(body).First());
 
+    /// <summary>Includes the responses that a request can send back.</summary>
     public static IEnumerable<JsonObject> ResponseSchemas(this JsonObject document) =>
         document.Operations().SelectMany(static route => route.Operation["responses"].Members())
-            .SelectMany(static response => response.Value.ContentSchemas());
+            .SelectMany(static response => response.Value.ContentSchemas())
+            .Concat(BodiesOf(document).SelectMany(static body => FormsOf(body).Skip(1)));
 
     public static IEnumerable<JsonObject> ParameterSchemas(this JsonObject document) =>
         document.Operations().SelectMany(static route => route.Operation.Parameters())
@@ -90,4 +92,11 @@ internal static class DocumentNodes
     }
 
     public static JsonArray ArrayOf(IEnumerable<string> texts) => [.. texts.Select(static text => (JsonNode)text)];
+
+    private static IEnumerable<JsonObject> BodiesOf(JsonObject document) =>
+        document.Operations().SelectMany(static route => route.Operation["requestBody"].ContentSchemas());
+
+    /// <summary>A body with "anyOf" is the route's own request, or the response of GET.</summary>
+    private static IEnumerable<JsonObject> FormsOf(JsonObject body) =>
+        body["anyOf"] is JsonArray forms ? forms.OfType<JsonObject>() : [body];
 }

@@ -35,7 +35,7 @@ internal static class ErrorResponses
 
     private static IEnumerable<int> CommonStatuses(string method, JsonObject operation)
     {
-        var namesObject = operation.Parameters().Any(static parameter =>
+        var namesObject = operation["requestBody"] is not null || operation.Parameters().Any(static parameter =>
             (string?)parameter["in"] == "path" || (string?)parameter["name"] == "tenant");
         if (namesObject)
         {

@@ -32,18 +32,26 @@ internal static class ParameterTexts
         ["pending-domains"] = Domain,
         ["plans"] = "The plan's name",
         ["pools"] = "The pool's name",
+        ["protocol-logs"] = "The log's id",
+        ["quarantine"] = "The entry's id",
+        ["queue"] = "The entry's id",
+        ["restores"] = "The restore's id",
         ["send-as"] = "An address, or *@domain for every address of a domain",
+        ["sessions"] = "The session's id",
         ["shared-mailboxes"] = Mailbox,
         ["sieve"] = "The script's name",
         ["tenants"] = Tenant,
         ["tokens"] = "The token's name",
         ["users"] = User,
+        ["webhooks"] = "The webhook's id",
     };
 
     private static readonly Dictionary<string, string> OfQuery = new()
     {
         ["after"] = "The \"next\" value of the previous response. Omit it in the first request",
+        ["dryRun"] = "Reports what would happen, but changes nothing",
         ["forGood"] = "Erases at once, so that nothing can be restored",
+        ["noRevive"] = "Leaves out the domains, users and aliases that no longer exist",
         ["tenant"] = Tenant,
     };
 
