@@ -2,13 +2,15 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using MailCluster.Deployment.Documents;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Deployment.Compose;
 
 public sealed class ComposeTests
 {
-    private static readonly JsonSchema Schema = JsonSchema.Load("tests/schemas/compose-spec.json");
+    private static readonly JsonSchema Schema =
+        JsonSchema.Parse(Repository.Read("tests/schemas/compose-spec.json"));
 
     private static readonly JsonObject File = YamlText.Document(Repository.Read("docker-compose.yml"));
 

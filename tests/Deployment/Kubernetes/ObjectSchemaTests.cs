@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using MailCluster.Deployment.Documents;
+using MailCluster.Testing;
 using Xunit;
 
 namespace MailCluster.Deployment.Kubernetes;
@@ -12,7 +13,8 @@ public sealed class ObjectSchemaTests
     private static readonly HashSet<string> FreeMappings =
         ["labels", "annotations", "matchLabels", "selector", "data", "requests", "limits"];
 
-    private static readonly JsonSchema Schema = JsonSchema.Load("tests/schemas/kubernetes-1.27.1.json");
+    private static readonly JsonSchema Schema =
+        JsonSchema.Parse(Repository.Read("tests/schemas/kubernetes-1.27.1.json"));
 
     public static TheoryData<string> Names => Manifests.Overlays;
 

@@ -2,18 +2,18 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 
-namespace MailCluster.Deployment.Documents;
+namespace MailCluster.Testing;
 
 /// <summary>
-/// Implements the subset of JSON Schema draft 7 that the schemas under tests/schemas use. An unknown keyword is an
-/// error, so no rule is skipped silently.
+/// Implements the subset of JSON Schema that the schemas under tests/schemas and the OpenAPI document use. An unknown
+/// keyword is an error, so no rule is skipped silently.
 /// </summary>
-internal sealed class JsonSchema(JsonObject root)
+public sealed class JsonSchema(JsonObject root)
 {
-    private static readonly HashSet<string> Annotations = ["$schema", "$id", "$comment"];
+    private static readonly HashSet<string> Annotations =
+        ["$schema", "$id", "$comment", "description", "format", "x-enum-varnames"];
 
-    public static JsonSchema Load(string relative) =>
-        new(JsonNode.Parse(Repository.Read(relative))!.AsObject());
+    public static JsonSchema Parse(string json) => new(JsonNode.Parse(json)!.AsObject());
 
     public JsonObject Root => root;
 
@@ -40,13 +40,18 @@ internal sealed class JsonSchema(JsonObject root)
                     CheckType(value, rule!, path, faults);
                     break;
                 case "enum":
-                    Require(rule!.Items().Any(item => JsonNode.DeepEquals(item, value)), path,
+                    Require(ItemsOf(rule).Any(item => JsonNode.DeepEquals(item, value)), path,
                         $"is none of {rule!.ToJsonString()}", faults);
                     break;
                 case "oneOf":
-                    Require(rule!.Items().Count(option => Check(value, option).Count == 0) == 1, path,
+                    Require(ItemsOf(rule).Count(option => Check(value, option).Count == 0) == 1, path,
                         () => "fits none of its forms, or several: " + string.Join(
-                            "; ", rule!.Items().SelectMany(option => Check(value, option))), faults);
+                            "; ", ItemsOf(rule).SelectMany(option => Check(value, option))), faults);
+                    break;
+                case "anyOf":
+                    Require(ItemsOf(rule).Any(option => Check(value, option).Count == 0), path,
+                        () => "fits none of its forms: " + string.Join(
+                            "; ", ItemsOf(rule).SelectMany(option => Check(value, option))), faults);
                     break;
                 case "properties" or "patternProperties" or "additionalProperties" or "required":
                     break; // These keywords are checked together below.
@@ -59,7 +64,7 @@ internal sealed class JsonSchema(JsonObject root)
                         "has an item twice", faults);
                     break;
                 case "pattern":
-                    Require(!IsText(value) || Regex.IsMatch(value.Text(), rule!.GetValue<string>()), path,
+                    Require(!IsText(value) || Regex.IsMatch((string)value!, rule!.GetValue<string>()), path,
                         $"does not match {rule}", faults);
                     break;
                 case "minimum" or "maximum":
@@ -85,7 +90,7 @@ internal sealed class JsonSchema(JsonObject root)
             return;
         }
 
-        foreach (var name in schema["required"].Items().Select(item => item.Text()))
+        foreach (var name in ItemsOf(schema["required"]).Select(item => (string)item!))
         {
             Require(members.ContainsKey(name), path, $"lacks {name}", faults);
         }
@@ -132,7 +137,7 @@ internal sealed class JsonSchema(JsonObject root)
 
     private static void CheckType(JsonNode? value, JsonNode rule, string path, List<string> faults)
     {
-        var names = rule is JsonArray several ? [.. several.Select(item => item.Text())] : new[] { rule.Text() };
+        string[] names = rule is JsonArray several ? [.. several.Select(item => (string)item!)] : [(string)rule!];
         var kind = value?.GetValueKind() ?? JsonValueKind.Null;
         var fits = names.Any(name => name switch
         {
@@ -158,6 +163,8 @@ internal sealed class JsonSchema(JsonObject root)
 
         return node;
     }
+
+    private static IEnumerable<JsonNode> ItemsOf(JsonNode? list) => (list as JsonArray ?? []).Select(item => item!);
 
     private static double NumberOf(JsonNode node) => node.AsValue().Deserialize<double>();
 
