@@ -177,6 +177,21 @@ install_module() {
     echo "$name could not be installed. The tests that need it will fail."
 }
 
+# The example of a generated client has a lock file. ApiClientTests finds its packages by the hash of that file.
+install_billing_client() {
+  local example hash folder
+  example=$(dirname "$0")/../examples/billing-client
+  hash=$(sha256sum <"$example/package-lock.json")
+  folder=${XDG_CACHE_HOME:-$HOME/.cache}/mailcluster/billing-client-${hash:0:12}
+  [ ! -d "$folder" ] && command -v npm >/dev/null || return 0
+  mkdir -p "$folder"
+  cp "$example/package.json" "$example/package-lock.json" "$folder"
+  if ! (cd "$folder" && npm ci --silent --no-audit --no-fund --ignore-scripts); then
+    rm -rf "$folder"
+    echo "The packages of examples/billing-client could not be installed. The tests that need them will fail."
+  fi
+}
+
 # Debian's Node.js is older than the version in .node-version, so it is not installed here.
 check_node() {
   local required found
@@ -192,6 +207,7 @@ install_from_npm() {
   [[ " $* " != *" sso "* ]] || install_module oidc-provider 9.17.0
   [[ " $* " != *" cluster "* ]] || install_module jmap-jam 0.13.1
   [[ " $* " != *" quick "* && " $* " != *" operations "* ]] || install_module nodemailer 11.4.4
+  [[ " $* " != *" operations "* ]] || install_billing_client
 }
 
 npm_groups=' (browsers|console|sieve|sso|cluster|quick|operations) '
