@@ -2,9 +2,11 @@ using MailCluster.Admin.Access.Sessions;
 using MailCluster.Admin.Access.Webmail;
 using MailCluster.Admin.Filters.Sieve;
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 using MailCluster.Storage.Stores.Access;
 using MailCluster.Storage.Stores.Accounts.References;
+using Microsoft.AspNetCore.OpenApi;
 
 namespace MailCluster.Admin;
 
@@ -39,5 +41,6 @@ internal static class AdminServices
         services.Configure<RouteHandlerOptions>(routes => routes.ThrowOnBadRequest = true);
         services.ConfigureHttpJsonOptions(json => AdminJsonResolver.Configure(json.SerializerOptions));
         services.AddAdminDocument();
+        services.PostConfigure<OpenApiOptions>("v1", static api => api.AddDocumentTransformer(new WriteBackDocument()));
     }
 }

@@ -1,3 +1,5 @@
+using MailCluster.Admin.Http.WriteBack;
+
 namespace MailCluster.Admin.Http;
 
 /// <summary>The routes of the admin API. Every route requires a token.</summary>
@@ -12,10 +14,13 @@ internal static class AdminEndpoints
             .ProducesProblem(StatusCodes.Status401Unauthorized)
             .ProducesProblem(StatusCodes.Status403Forbidden)
             .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
-        ((IEndpointConventionBuilder)admin).Finally(static endpoint => endpoint.RequestDelegate =
-            new AdminRequest(
-                ((RouteEndpointBuilder)endpoint).RoutePattern, new((RouteEndpointBuilder)endpoint),
-                endpoint.RequestDelegate!).InvokeAsync);
+        var table = new RouteTable();
+        ((IEndpointConventionBuilder)admin).Finally(endpoint =>
+        {
+            var route = (RouteEndpointBuilder)endpoint;
+            var handler = table.Add(route);
+            route.RequestDelegate = new AdminRequest(route.RoutePattern, new(route), handler).InvokeAsync;
+        });
         foreach (var feature in AdminFeatures.All)
         {
             feature.MapEndpoints(admin);

@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Access.PasswordRules;
@@ -17,7 +18,8 @@ internal static class PasswordRuleEndpoints
         api.MapPut("/password-rule",
                 (NewPasswordRule rule, Caller caller, PasswordRuleOperations rules, CancellationToken cancel) =>
                     rules.SetAsync(caller, rule.MinLength, cancel).NoContentAsync())
-            .Describe("setPasswordRule", "Sets the rule for new passwords, and enforces it in the API too");
+            .Describe("setPasswordRule", "Sets the rule for new passwords, and enforces it in the API too")
+            .WritesBack(PasswordRuleWriteBack.Rule);
         api.MapDelete("/password-rule",
                 (Caller caller, PasswordRuleOperations rules, CancellationToken cancel) =>
                     rules.SetAsync(caller, null, cancel).NoContentAsync())

@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Access.Recovery;
@@ -17,7 +18,8 @@ internal static class RecoveryEndpoints
                 (string name, RecoveryPolicy policy, Caller caller, RecoveryOperations recovery,
                     CancellationToken cancel) =>
                     recovery.AllowAsync(caller, name, policy.Allowed, cancel).NoContentAsync())
-            .Describe("setRecoveryPolicy", "Allows or forbids recovery addresses in a tenant", 404);
+            .Describe("setRecoveryPolicy", "Allows or forbids recovery addresses in a tenant", 404)
+            .WritesBack(Permission.ChangeTenant);
         MapUsers(api);
         MapAdministrators(api);
     }
@@ -33,7 +35,8 @@ internal static class RecoveryEndpoints
                     CancellationToken cancel) =>
                     recovery.ProposeAsync(caller, new(address), request.Address, null, cancel)
                         .NoContentAsync())
-            .Describe("setUserRecovery", "Mails a link that confirms a new recovery address", 404, 409);
+            .Describe("setUserRecovery", "Mails a link that confirms a new recovery address", 404, 409)
+            .WritesBack(RecoveryWriteBack.RuleFor(Permission.ChangeMailbox));
         api.MapDelete("/users/{address}/recovery",
                 (string address, Caller caller, RecoveryOperations recovery, CancellationToken cancel) =>
                     recovery.RemoveAsync(caller, new(address), cancel).NoContentAsync())
@@ -60,7 +63,8 @@ internal static class RecoveryEndpoints
                     CancellationToken cancel) =>
                     recovery.ProposeAsync(caller, new(name, IsAdministrator: true), request.Address, null, cancel)
                         .NoContentAsync())
-            .Describe("setAdministratorRecovery", "Mails a link that confirms a new recovery address", 404, 409);
+            .Describe("setAdministratorRecovery", "Mails a link that confirms a new recovery address", 404, 409)
+            .WritesBack(RecoveryWriteBack.RuleFor(Permission.ChangeTenant));
         api.MapDelete("/administrators/{name}/recovery",
                 (string name, Caller caller, RecoveryOperations recovery, CancellationToken cancel) =>
                     recovery.RemoveAsync(caller, new(name, IsAdministrator: true), cancel).NoContentAsync())

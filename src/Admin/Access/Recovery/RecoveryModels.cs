@@ -21,6 +21,8 @@ internal sealed record RecoveryRequest(string Address);
 
 internal sealed record RecoveryPolicy(bool Allowed);
 
+internal sealed record RecoveryPolicyView(bool Allowed, string Tenant);
+
 internal sealed record InvitationMailRequest(
     [property: Description("Default: the recovery address")] string? To = null,
     [property: Description("Accepting the invitation makes this the recovery address, if there is none")]
@@ -35,6 +37,7 @@ internal sealed record LoginLinkView(string Link, DateTimeOffset Expires);
 [JsonSerializable(typeof(RecoveryView))]
 [JsonSerializable(typeof(RecoveryRequest))]
 [JsonSerializable(typeof(RecoveryPolicy))]
+[JsonSerializable(typeof(RecoveryPolicyView))]
 [JsonSerializable(typeof(InvitationMailRequest))]
 [JsonSerializable(typeof(InvitationMailView))]
 [JsonSerializable(typeof(LoginLinkView))]

@@ -111,9 +111,9 @@ internal sealed class RecoveryOperations(
             return null;
         });
 
-    public Task<Outcome<RecoveryPolicy>> FindPolicyAsync(Caller caller, string name, CancellationToken cancel) =>
-        lookup.Tenant(caller, Permission.ReadTenant, name, cancel)
-        .RunAsync<RecoveryPolicy>(async tenant => new RecoveryPolicy(await store.IsAllowedAsync(tenant.Id, cancel)));
+    public Task<Outcome<RecoveryPolicyView>> FindPolicyAsync(Caller caller, string name, CancellationToken cancel) =>
+        lookup.Tenant(caller, Permission.ReadTenant, name, cancel).RunAsync<RecoveryPolicyView>(async tenant =>
+            new RecoveryPolicyView(await store.IsAllowedAsync(tenant.Id, cancel), tenant.Name));
 
     /// <summary>A ban keeps the addresses, but stops their links at once. A tenant cannot lift the host's.</summary>
     public Task<Refusal?> AllowAsync(Caller caller, string name, bool isAllowed, CancellationToken cancel) =>

@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Access.SecondFactors;
@@ -26,6 +27,7 @@ internal static class SecondFactorEndpoints
                     CancellationToken cancel) =>
                     factors.RequireAsync(caller, name, policy.Required, cancel).NoContentAsync())
             .Describe("requireSecondFactor", "Sets whether a tenant's users and administrators need one", 404)
-            .WithDescription("While it is required, mail and calendar clients need app passwords.");
+            .WithDescription("While it is required, mail and calendar clients need app passwords.")
+            .WritesBack(Permission.ChangeTenant);
     }
 }

@@ -28,10 +28,13 @@ internal sealed record SecondFactorsView(
 
 internal sealed record SecondFactorPolicy(bool Required);
 
+internal sealed record SecondFactorPolicyView(bool Required, string Tenant);
+
 /// <param name="Codes">Shown once. Empty if the earlier codes are still valid.</param>
 internal sealed record NewRecoveryCodes(IReadOnlyList<string> Codes);
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
 [JsonSerializable(typeof(SecondFactorsView))]
 [JsonSerializable(typeof(SecondFactorPolicy))]
+[JsonSerializable(typeof(SecondFactorPolicyView))]
 internal sealed partial class SecondFactorJson : JsonSerializerContext;

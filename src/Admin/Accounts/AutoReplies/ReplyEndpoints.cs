@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
@@ -20,7 +21,8 @@ internal static class ReplyEndpoints
             .Describe("setReply", "Sets a user's out-of-office reply", 404)
             .WithDescription(
                 "Each sender gets the reply once in 7 days, and again after it changes. Mailing lists, automatic "
-                + "messages and junk get no reply.");
+                + "messages and junk get no reply.")
+            .WritesBack(ReplyWriteBack.Rule);
         api.MapPatch("/users/{address}/reply",
                 (string address, ReplyState state, Caller caller, ReplyOperations replies, CancellationToken cancel) =>
                     replies.SwitchAsync(caller, address, state.Enabled, cancel).NoContentAsync())

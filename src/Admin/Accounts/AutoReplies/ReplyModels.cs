@@ -13,6 +13,10 @@ public sealed record ReplyView(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? TimeZone { get; init; }
 
+    [Description("In a response, the user. A request with this field changes the reply only if it differs")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Address { get; init; }
+
     [Description("In a response, the text of a reply that is turned off")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? SavedText { get; init; }

@@ -26,6 +26,7 @@ internal sealed class ReplyOperations(MemberDirectory lookup, IAutoReplyStore re
             var ofScript = await scripts.FindAsync(account.Id.Mailbox);
             return view with
             {
+                Address = account.Address,
                 ScriptState = ofScript?.State,
                 ScriptName = ofScript?.Script,
                 ScriptText = ofScript?.Text,

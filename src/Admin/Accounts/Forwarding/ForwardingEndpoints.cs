@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
@@ -18,7 +19,8 @@ internal static class ForwardingEndpoints
                 (string address, NewForwarding wanted, Caller caller, ForwardingOperations forwarding,
                     CancellationToken cancel) => forwarding.SetAsync(caller, address, wanted, cancel).OkAsync())
             .Describe("setForwarding", "Forwards a user's mail", 404, 409)
-            .WithDescription("Forwarding is stored as an alias with the user's own address.");
+            .WithDescription("Forwarding is stored as an alias with the user's own address.")
+            .WritesBack(ForwardingWriteBack.Rule);
         api.MapDelete("/users/{address}/forwarding",
                 (string address, Caller caller, ForwardingOperations forwarding, CancellationToken cancel) =>
                     forwarding.RemoveAsync(caller, address, cancel).NoContentAsync())

@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Accounts.Languages;
@@ -17,7 +18,8 @@ internal static class LanguageEndpoints
                 (string address, NewLanguage wanted, Caller caller, LanguageOperations languages,
                     CancellationToken cancel) =>
                     languages.SetUserAsync(caller, address, wanted.Language, cancel).NoContentAsync())
-            .Describe("setUserLanguage", "Sets the language of a user's pages and system mail", 404);
+            .Describe("setUserLanguage", "Sets the language of a user's pages and system mail", 404)
+            .WritesBack(Permission.ChangeMailbox, "inEffect", "available");
 
         var tenants = admin.Tagged("Tenants");
         tenants.MapGet("/tenants/{name}/language",
@@ -28,6 +30,7 @@ internal static class LanguageEndpoints
                 (string name, NewLanguage wanted, Caller caller, LanguageOperations languages,
                     CancellationToken cancel) =>
                     languages.SetTenantAsync(caller, name, wanted.Language, cancel).NoContentAsync())
-            .Describe("setTenantLanguage", "Sets the default language of a tenant's users", 404);
+            .Describe("setTenantLanguage", "Sets the default language of a tenant's users", 404)
+            .WritesBack(Permission.ChangeTenant, "inEffect", "available");
     }
 }

@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Accounts.Ldap;
@@ -19,7 +20,8 @@ internal static class DirectoryEndpoints
             .Describe("setDirectory", "Connects a tenant to an LDAP directory, or changes the settings", 404, 409)
             .WithDescription(
                 "A field that is missing or null keeps its value. An empty text or list restores the default. The "
-                + "next sync is due after one interval.");
+                + "next sync is due after one interval.")
+            .WritesBack(DirectoryWriteBack.Rule);
         api.MapDelete("/tenants/{name}/directory",
                 (string name, Caller caller, DirectoryOperations directories, CancellationToken cancel) =>
                     directories.RemoveAsync(caller, name, cancel).NoContentAsync())

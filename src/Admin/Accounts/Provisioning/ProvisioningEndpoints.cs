@@ -2,6 +2,7 @@ using MailCluster.Admin.Access.AppPasswords;
 using MailCluster.Admin.Accounts.Users;
 using MailCluster.Admin.Domains.DnsRecords;
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Maintenance.Cluster;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Terms.Quotas;
@@ -22,25 +23,30 @@ internal static class ProvisioningEndpoints
         admin.Tagged("Tenants").MapPut("/tenants/{name}",
                 (string name, TenantDefinition wanted, Caller caller, ProvisioningOperations put,
                     CancellationToken cancel) => SendAsync(put.PutTenantAsync(caller, name, wanted, cancel)))
-            .Describe("putTenant", "Adds a tenant, or replaces its settings", 404).WithDescription(Repeatable);
+            .Describe("putTenant", "Adds a tenant, or replaces its settings", 404).WithDescription(Repeatable)
+            .WritesBack(TenantWriteBack.Rule);
         admin.Tagged("Domains").MapPut("/domains/{domain}",
                 (string domain, DomainDefinition wanted, Caller caller, ProvisioningOperations put,
                     CancellationToken cancel) => SendAsync(put.PutDomainAsync(caller, domain, wanted, cancel)))
-            .Describe("putDomain", "Adds a domain unless its tenant has it", 404, 409).WithDescription(Repeatable);
+            .Describe("putDomain", "Adds a domain unless its tenant has it", 404, 409).WithDescription(Repeatable)
+            .WritesBack(Permission.ChangeTenant, "pending");
         admin.Tagged("Users").MapPut("/users/{address}",
                 (string address, UserDefinition wanted, Caller caller, ProvisioningOperations put,
                     CancellationToken cancel) => SendAsync(put.PutUserAsync(caller, address, wanted, cancel)))
             .Describe("putUser", "Adds a user, or sets the password and the state", 404, 409)
-            .WithDescription(Repeatable);
+            .WithDescription(Repeatable)
+            .WritesBack(UserWriteBack.Rule);
         admin.Tagged("Aliases").MapPut("/aliases/{address}",
                 (string address, AliasDefinition wanted, Caller caller, ProvisioningOperations put,
                     CancellationToken cancel) => SendAsync(put.PutAliasAsync(caller, address, wanted, cancel)))
-            .Describe("putAlias", "Adds an alias, or replaces its targets", 404, 409).WithDescription(Repeatable);
+            .Describe("putAlias", "Adds an alias, or replaces its targets", 404, 409).WithDescription(Repeatable)
+            .WritesBack(Permission.ChangeTenant, "warnings");
         admin.Tagged("Access").MapPut("/administrators/{name}",
                 (string name, AdministratorDefinition wanted, Caller caller, ProvisioningOperations put,
                     CancellationToken cancel) => SendAsync(put.PutAdministratorAsync(caller, name, wanted, cancel)))
             .Describe("putAdministrator", "Adds an administrator, or sets the password", 404, 409)
-            .WithDescription(Repeatable);
+            .WithDescription(Repeatable)
+            .WritesBack(Permission.ChangeTenant, "hasSecondFactor");
         MapQuota(admin, "/quotas/tenants/{name}", QuotaLevel.Tenant);
         MapQuota(admin, "/quotas/domains/{name}", QuotaLevel.Domain);
         MapQuota(admin, "/quotas/mailboxes/{name}", QuotaLevel.Mailbox);
@@ -53,7 +59,8 @@ internal static class ProvisioningEndpoints
                     put.PutQuotaAsync(caller, level, name, limits, cancel).OkAsync())
             .Describe(
                 $"put{level}Quota", $"Sets all limits of a {QuotaOperations.NameOf(level)}; omitted ones are inherited",
-                404);
+                404)
+            .WritesBack(QuotaWriteBack.RuleFor(level));
 
     private static void MapItems(RouteGroupBuilder admin)
     {

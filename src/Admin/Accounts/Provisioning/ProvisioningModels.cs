@@ -30,7 +30,8 @@ internal sealed record UserDefinition(
     bool? Suspended = null,
     [property: Description("The full name. Without it, the name stays as it is")] string? Name = null,
     [property: Description(PlanText.FieldDescription)] string? Plan = null,
-    [property: Description(WayInView.EndDescription + ", if the password changes")] bool EndOtherAccess = false);
+    [property: Description(WayInView.EndDescription + ", if the password changes")] bool EndOtherAccess = false,
+    [property: Description("Lifts no suspension if \"suspended\" is omitted")] bool KeepSuspension = false);
 
 internal sealed record AliasDefinition(IReadOnlyList<string> Targets);
 

@@ -153,7 +153,7 @@ internal sealed class ProvisioningOperations(
             }
         }
 
-        var failure = await PutSuspensionAsync(caller, address, wanted.Suspended, cancellationToken);
+        var failure = await PutSuspensionAsync(caller, address, wanted, cancellationToken);
         if (failure is { Kind: not RefusalKind.Conflict })
         {
             return failure;
@@ -242,10 +242,10 @@ internal sealed class ProvisioningOperations(
         return refusal is null ? found : refusal;
     }
 
-    public Task<Outcome<SecondFactorPolicy>> FindSecondFactorPolicyAsync(
+    public Task<Outcome<SecondFactorPolicyView>> FindSecondFactorPolicyAsync(
         Caller caller, string name, CancellationToken cancellationToken) =>
         lookup.Tenant(caller, Permission.ReadTenant, name, cancellationToken).SelectAsync(tenant =>
-            new SecondFactorPolicy(tenant.RequiresSecondFactor));
+            new SecondFactorPolicyView(tenant.RequiresSecondFactor, tenant.Name));
 
     /// <summary>Sets all three limits. One that is omitted is inherited.</summary>
     public async Task<Outcome<QuotaView>> PutQuotaAsync(
@@ -334,14 +334,20 @@ internal sealed class ProvisioningOperations(
         return await users.SetPasswordAsync(caller, address, password, cancel);
     }
 
-    private Task<Refusal?> PutSuspensionAsync(Caller caller, string address, bool? wanted, CancellationToken cancel)
+    private async Task<Refusal?> PutSuspensionAsync(
+        Caller caller, string address, UserDefinition wanted, CancellationToken cancel)
     {
-        if (wanted is { } isSuspended)
+        if (wanted.Suspended is { } isSuspended)
         {
-            return suspensions.SetAsync(caller, address, new(isSuspended), cancel);
+            return await suspensions.SetAsync(caller, address, new(isSuspended), cancel);
         }
 
-        return suspensions.SetOwnAsync(caller, address, caller.Party, isSuspended: false, cancel);
+        if (wanted.KeepSuspension)
+        {
+            return null;
+        }
+
+        return await suspensions.SetOwnAsync(caller, address, caller.Party, isSuspended: false, cancel);
     }
 
     private async Task<bool> HasPasswordAsync(AccountRecord user, UserDefinition wanted, CancellationToken cancel)

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Text.Json.Serialization;
 using MailCluster.Actors.Storage;
+using MailCluster.Admin.Accounts.Tenants;
 using MailCluster.Admin.Operations;
 using MailCluster.Admin.Terms.Plans;
 
@@ -37,6 +38,11 @@ public sealed record TenantView(
     [Description("Domain limit; omitted if unlimited")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public int? MaxDomains { get; init; }
+
+    [Description("The limits that the tenant does not have itself. A PUT of this response keeps them inherited")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    [JsonInclude]
+    internal InheritedLimits? Inherited { get; init; }
 
     /// <summary>The limits that are set for the tenant itself. A form must not save those of the plan.</summary>
     internal TenantLimits Own { get; init; }

@@ -240,6 +240,7 @@ internal sealed class TenantOperations(
         Terminated = row.Lock == HostLock.Terminated,
         Plan = row.Terms.Plan,
         MaxDomains = row.Limits.Domains,
+        Inherited = InheritedLimits.Of(row),
         Own = new(row.Terms.TotalOctets, row.Terms.UsersMax, row.Terms.DomainsMax),
         Id = IdentityRules.Text(row.PermanentId),
         RequiresSecondFactor = row.RequiresSecondFactor,

@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Admin;
 
@@ -32,7 +33,8 @@ internal static class UserEndpoints
                     CancellationToken cancel) =>
                     suspensions.SetAsync(caller, address, wanted, cancel).NoContentAsync())
             .Describe("suspendUser", "Suspends or resumes a user", 404, 409)
-            .WithDescription("A suspended user cannot log in, receive, forward or send. The mailbox keeps its mail.");
+            .WithDescription("A suspended user cannot log in, receive, forward or send. The mailbox keeps its mail.")
+            .WritesBack(SuspensionWriteBack.Rule);
         api.MapDelete("/users/{address}",
                 (string address, bool? forGood, Caller caller, UserOperations users, CancellationToken cancel) =>
                     users.RemoveAsync(caller, address, forGood == true, cancel).NoContentAsync())

@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Domains.ClientDiscovery;
@@ -20,6 +21,7 @@ internal static class DiscoveryEndpoints
         api.MapPut("/domains/{domain}/mta-sts",
                 (string domain, MtaStsRequest request, Caller caller, MtaStsOperations policies,
                     CancellationToken cancel) => policies.SetAsync(caller, domain, request, cancel).OkAsync())
-            .Describe("setMtaSts", "Sets the mode of a domain's MTA-STS policy", 404, 409);
+            .Describe("setMtaSts", "Sets the mode of a domain's MTA-STS policy", 404, 409)
+            .WritesBack(Permission.ChangeTenant, "isDefault", "policy", "recordText", "isServed");
     }
 }

@@ -51,10 +51,15 @@ internal sealed class NameServerOperations(
             return Refusal.Upgrading(upgrading);
         }
 
+        if (await FindSecretAsync(request, cancellationToken) is not { } secret)
+        {
+            return Refusal.Invalid(
+                "The secret", "Give the secret with a new key, and again when the address or the algorithm changes.");
+        }
+
         var server = new NameServerSettings(
-            ZonePublisher.WithPort(request.Address)!, NameOf(request.KeyName), AlgorithmOf(request),
-            Convert.FromBase64String(request.Secret), request.KeyZone is null ? null : NameOf(request.KeyZone),
-            request.PublishProved);
+            ZonePublisher.WithPort(request.Address)!, NameOf(request.KeyName), AlgorithmOf(request), secret,
+            request.KeyZone is null ? null : NameOf(request.KeyZone), request.PublishProved);
         using (caller.Audit("name-server.set", null, server.Address).Set("key", null, server.KeyName)
             .Set("keyZone", null, server.KeyZone).Set("publishProved", null, server.PublishesProved))
         {
@@ -110,7 +115,7 @@ internal sealed class NameServerOperations(
             return Refusal.Invalid("The algorithm", $"Use a key with one of {string.Join(", ", TsigKey.Algorithms)}.");
         }
 
-        if (!Base64.IsValid(request.Secret, out var length) || length is 0 or > SecretBytesMax)
+        if (request.Secret is { } secret && !IsSecret(secret))
         {
             return Refusal.Invalid("The secret", $"Give up to {SecretBytesMax} bytes in base64.");
         }
@@ -118,11 +123,28 @@ internal sealed class NameServerOperations(
         return null;
     }
 
+    private static bool IsSecret(string text) =>
+        Base64.IsValid(text, out var length) && length is > 0 and <= SecretBytesMax;
+
     private static bool IsName(string text) =>
         NameOf(text) is { Length: <= NameLengthMax } name && name.Split('.').All(IsLabel);
 
     private static bool IsLabel(string label) =>
         label.Length is > 0 and <= 63 && label.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
+
+    /// <summary>Returns the request's secret, or else the stored one of the same server and key.</summary>
+    private async Task<byte[]?> FindSecretAsync(NewNameServer request, CancellationToken cancellationToken)
+    {
+        if (request.Secret is { } given)
+        {
+            return Convert.FromBase64String(given);
+        }
+
+        var stored = await servers.FindAsync(cancellationToken);
+        var isSameKey = stored?.Address == ZonePublisher.WithPort(request.Address)
+            && stored?.KeyName == NameOf(request.KeyName) && stored.Algorithm == AlgorithmOf(request);
+        return isSameKey ? stored!.Secret : null;
+    }
 
     private async Task<NameServerView> ViewAsync(NameServerSettings server, CancellationToken cancellationToken)
     {

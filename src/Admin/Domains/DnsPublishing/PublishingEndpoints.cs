@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Domains.DnsPublishing;
@@ -17,7 +18,8 @@ internal static class PublishingEndpoints
         api.MapPut("/name-server",
                 (NewNameServer server, Caller caller, NameServerOperations servers, CancellationToken cancel) =>
                     servers.SetAsync(caller, server, cancel).OkAsync())
-            .Describe("setNameServer", "Sets the name server on which DNS records are published", 409);
+            .Describe("setNameServer", "Sets the name server on which DNS records are published", 409)
+            .WritesBack(Permission.ChangeHost, "problems");
         api.MapDelete("/name-server",
                 (Caller caller, NameServerOperations servers, CancellationToken cancel) =>
                     servers.RemoveAsync(caller, cancel).NoContentAsync())
@@ -31,7 +33,8 @@ internal static class PublishingEndpoints
                 (string domain, PublishingRequest request, Caller caller, PublishingOperations publishing,
                     CancellationToken cancel) => publishing.SetAsync(caller, domain, request, cancel).OkAsync())
             .Describe("setPublishing", "Publishes the domain's records on the host's name server, or stops", 404, 409)
-            .WithDescription("A tenant can publish only a domain that it has proved, or that the host has turned on.");
+            .WithDescription("A tenant can publish only a domain that it has proved, or that the host has turned on.")
+            .WritesBack(Permission.ChangeTenant, "changes");
         api.MapPut("/domains/{domain}/key-delegation",
                 (string domain, DelegationRequest request, Caller caller, DelegationOperations delegation,
                     CancellationToken cancel) => delegation.SetAsync(caller, domain, request, cancel).OkAsync())

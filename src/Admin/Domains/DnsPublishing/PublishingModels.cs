@@ -8,7 +8,8 @@ internal sealed record NewNameServer(
     [property: Description("The primary name server, with an optional port")] string Address,
     [property: Description("The name of the TSIG key")] string KeyName,
     [property: Description("hmac-sha256, hmac-sha384 or hmac-sha512")] string Algorithm,
-    [property: Description("The secret of the TSIG key, in base64")] string Secret,
+    [property: Description("The secret of the TSIG key, in base64. Null keeps it, if the server and key are the same")]
+    string? Secret = null,
     [property: Description("The name below which delegated DKIM keys are published. Null offers no delegation")]
     string? KeyZone = null,
     [property: Description("Publishes every proved domain that has a zone on the server, without a further step")]

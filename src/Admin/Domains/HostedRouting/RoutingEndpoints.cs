@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Domains.HostedRouting;
@@ -18,7 +19,8 @@ internal static class RoutingEndpoints
                     CancellationToken cancel) =>
                     routing.SetAsync(caller, domain, wanted.Routing, cancel).NoContentAsync())
             .Describe("setRouting", "Sets where the mailboxes of a domain are", 404, 409)
-            .WithDescription("Unless the host has chosen, a tenant may choose remote, or gateway with a proof.");
+            .WithDescription("Unless the host has chosen, a tenant may choose remote, or gateway with a proof.")
+            .WritesBack(Permission.ChangeTenant, "delivery", "explanation", "chosenBy", "warnings");
         api.MapDelete("/domains/{domain}/routing",
                 (string domain, Caller caller, RoutingOperations routing, CancellationToken cancel) =>
                     routing.ResetAsync(caller, domain, cancel).NoContentAsync())

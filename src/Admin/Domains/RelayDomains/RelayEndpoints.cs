@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Domains.RelayDomains;
@@ -19,7 +20,8 @@ internal static class RelayEndpoints
                     CancellationToken cancel) =>
                     relays.SetAsync(caller, domain, request, cancel).OkAsync())
             .Describe("setRelay", "Passes the mail for a domain's unknown recipients on to other servers", 404)
-            .WithDescription("A host that a tenant names needs a public address, or one in Outbound.AllowedNetworks.");
+            .WithDescription("A host that a tenant names needs a public address, or one in Outbound.AllowedNetworks.")
+            .WritesBack(RelayWriteBack.Rule);
         api.MapDelete("/domains/{domain}/relay",
                 (string domain, [Description("Removes the hosts even if mail is waiting for them")] bool? force,
                     Caller caller, RelayOperations relays, CancellationToken cancel) =>

@@ -1,5 +1,6 @@
 using MailCluster.Admin.Filters.JunkControl;
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Filters.Learning;
@@ -22,6 +23,7 @@ internal static class LearningEndpoints
                 (string name, LearningSetting body, Caller caller, LearningOperations learning,
                     CancellationToken cancel) => learning.SetAsync(caller, name, body.Enabled, cancel).NoContentAsync())
             .Describe("setTenantJunkLearning", "Opts a tenant into or out of junk learning", 404)
-            .WithDescription("Opting out deletes the lessons of the tenant's users.");
+            .WithDescription("Opting out deletes the lessons of the tenant's users.")
+            .WritesBack(Permission.ChangeTenant, "rescues");
     }
 }

@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.OpenApi;
@@ -16,12 +17,12 @@ internal static class SieveEndpoints
     public static void Map(RouteGroupBuilder admin)
     {
         var api = admin.Tagged("Sieve");
-        Map(api, "/users/{address}/sieve", "User", "a user");
-        Map(api, "/tenants/{name}/sieve", "Tenant", "a tenant");
-        Map(api, "/sieve", "Host", "the host");
+        Map(api, "/users/{address}/sieve", "User", "a user", Permission.ChangeMailbox);
+        Map(api, "/tenants/{name}/sieve", "Tenant", "a tenant", Permission.ChangeTenant);
+        Map(api, "/sieve", "Host", "the host", Permission.ChangeHost);
     }
 
-    private static void Map(RouteGroupBuilder api, string path, string kind, string owner)
+    private static void Map(RouteGroupBuilder api, string path, string kind, string owner, Permission permission)
     {
         api.MapGet(path, (HttpRequest http, Caller caller, SieveOperations sieve, CancellationToken cancel) =>
                 sieve.ListAsync(caller, ScopeOf(http), cancel).OkAsync())
@@ -36,7 +37,8 @@ internal static class SieveEndpoints
                     sieve.PutAsync(caller, ScopeOf(http), script, body, null, cancel).NoContentAsync())
             .Describe($"put{kind}Script", $"Stores a Sieve script of {owner}", 404, 409).WithOwner(kind)
             .WithDescription("A script with an error is refused, and the problem's detail names the line.")
-            .WithMetadata(new RequestSizeLimitAttribute(ScriptRequestBytesMax));
+            .WithMetadata(new RequestSizeLimitAttribute(ScriptRequestBytesMax))
+            .WritesBack(SieveWriteBack.RuleFor(permission));
         api.MapDelete(path + "/{script}",
                 (string script, HttpRequest http, Caller caller, SieveOperations sieve, CancellationToken cancel) =>
                     sieve.RemoveAsync(caller, ScopeOf(http), script, cancel).NoContentAsync())

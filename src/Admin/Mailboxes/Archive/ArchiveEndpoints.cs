@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Mailboxes.Archive;
@@ -16,7 +17,8 @@ internal static class ArchiveEndpoints
         api.MapPut("/tenants/{name}/archive",
                 (string name, NewArchive body, Caller caller, ArchiveOperations archive, CancellationToken cancel) =>
                     archive.SetAsync(caller, name, body.Address, cancel).NoContentAsync())
-            .Describe("setTenantArchive", "Copies a tenant's incoming and outgoing mail to an address", 404);
+            .Describe("setTenantArchive", "Copies a tenant's incoming and outgoing mail to an address", 404)
+            .WritesBack(ArchiveWriteBack.Rule);
         api.MapDelete("/tenants/{name}/archive",
                 (string name, Caller caller, ArchiveOperations archive, CancellationToken cancel) =>
                     archive.RemoveAsync(caller, name, cancel).NoContentAsync())

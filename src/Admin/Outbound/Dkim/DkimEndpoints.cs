@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Outbound.Dkim;
@@ -12,7 +13,8 @@ internal static class DkimEndpoints
         api.MapPut("/domains/{domain}/keys/{selector}",
                 (string domain, string selector, DkimKeyImport key, Caller caller, DkimOperations dkim,
                     CancellationToken cancel) => dkim.ImportAsync(caller, domain, selector, key, cancel).OkAsync())
-            .Describe("importSigningKey", "Imports a DKIM key, which signs once its record is published", 404, 409);
+            .Describe("importSigningKey", "Imports a DKIM key, which signs once its record is published", 404, 409)
+            .WritesBack(Permission.ChangeTenant, "next");
         api.MapGet("/domains/{domain}/dkim",
                 (string domain, Caller caller, DkimOperations dkim, CancellationToken cancel) =>
                     dkim.GetSettingsAsync(caller, domain, cancel).OkAsync())
@@ -21,6 +23,7 @@ internal static class DkimEndpoints
                 (string domain, DkimSettings settings, Caller caller, DkimOperations dkim, CancellationToken cancel) =>
                     dkim.SetSettingsAsync(caller, domain, settings, cancel).OkAsync())
             .Describe("setDkimSettings", "Sets a domain's DKIM algorithms and rotation schedule", 404)
-            .WithDescription("An algorithm that is no longer chosen keeps signing until a key of a chosen one signs.");
+            .WithDescription("An algorithm that is no longer chosen keeps signing until a key of a chosen one signs.")
+            .WritesBack(new WriteBackRule(Permission.ChangeTenant) { Marker = "domain" });
     }
 }

@@ -22,7 +22,12 @@ internal sealed record DkimSettings(
     IReadOnlyList<string>? Algorithms = null,
     [property: Description("A new key is created when the current one has signed for this many days. Null means "
         + "never")]
-    int? RotationDays = null);
+    int? RotationDays = null)
+{
+    [Description("In a response, the domain. A request with this field changes only the settings that differ")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Domain { get; init; }
+}
 
 internal sealed record DkimKeyImport(
     [property: Description("An RSA or Ed25519 private key, in PEM or base64")] string PrivateKey);

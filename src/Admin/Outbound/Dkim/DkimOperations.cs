@@ -26,7 +26,7 @@ internal sealed class DkimOperations(
         lookup.Domain(caller, Permission.ReadTenant, domain, cancellationToken).RunAsync<DkimSettings>(async owned =>
         {
             var stored = await settings.FindAsync(owned.Name, cancellationToken);
-            return new DkimSettings(stored.DkimAlgorithms, stored.DkimRotationDays);
+            return new DkimSettings(stored.DkimAlgorithms, stored.DkimRotationDays) { Domain = owned.Name };
         });
 
     /// <summary>Replaces both settings, and creates a key for a chosen algorithm that has none.</summary>
@@ -51,7 +51,7 @@ internal sealed class DkimOperations(
             }
 
             _ = await keyring.ActivatePublishedAsync(caller, owned, null, cancellationToken);
-            return new DkimSettings(algorithms, request.RotationDays);
+            return new DkimSettings(algorithms, request.RotationDays) { Domain = owned.Name };
         });
 
     /// <summary>The key signs at once if DNS already shows it. Importing the same key again changes nothing.</summary>

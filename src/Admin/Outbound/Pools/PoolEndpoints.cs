@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Outbound.Pools;
@@ -21,7 +22,8 @@ internal static class PoolEndpoints
                 (string name, NewPool pool, Caller caller, PoolOperations pools, CancellationToken cancel) =>
                     pools.SetAsync(caller, name, pool, cancel).OkAsync())
             .Describe("setPool", "Adds a pool of source addresses, or replaces its addresses", 409)
-            .WithDescription("An address that no node has is accepted, and is reported in \"problem\".");
+            .WithDescription("An address that no node has is accepted, and is reported in \"problem\".")
+            .WritesBack(PoolWriteBack.Rule);
         api.MapDelete("/pools/{name}",
                 (string name, Caller caller, PoolOperations pools, CancellationToken cancel) =>
                     pools.RemoveAsync(caller, name, cancel).NoContentAsync())

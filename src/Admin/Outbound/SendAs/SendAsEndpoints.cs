@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Outbound.SendAs;
@@ -22,7 +23,8 @@ internal static class SendAsEndpoints
                     grants.AddAsync(caller, address, sender, cancel).NoContentAsync())
             .Describe("addSendAsGrant", "Lets a user send as another address, or as *@domain", 404, 409)
             .WithDescription(
-                "The domain must belong to the user's tenant. The host can also name a domain that is not hosted.");
+                "The domain must belong to the user's tenant. The host can also name a domain that is not hosted.")
+            .WritesBack(SendAsWriteBack.Rule);
         api.MapDelete("/users/{address}/send-as/{sender}",
                 (string address, string sender, Caller caller, SendAsOperations grants, CancellationToken cancel) =>
                     grants.RemoveAsync(caller, address, sender, cancel).NoContentAsync())

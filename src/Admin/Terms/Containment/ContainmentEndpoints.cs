@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Terms.Containment;
@@ -16,7 +17,8 @@ internal static class ContainmentEndpoints
         api.MapPut("/users/{address}/containment",
                 (string address, Caller caller, ContainmentOperations accounts, CancellationToken cancel) =>
                     accounts.ContainAsync(caller, address, cancel).NoContentAsync())
-            .Describe("containUser", "Stops a stolen account's sending and sessions, and revokes its passwords", 404);
+            .Describe("containUser", "Stops a stolen account's sending and sessions, and revokes its passwords", 404)
+            .WritesBack(ContainmentWriteBack.Rule);
         api.MapDelete("/users/{address}/containment",
                 (string address, Caller caller, ContainmentOperations accounts, CancellationToken cancel) =>
                     accounts.ReleaseAsync(caller, address, cancel).NoContentAsync())

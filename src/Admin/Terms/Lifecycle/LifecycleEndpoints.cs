@@ -1,4 +1,5 @@
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Terms.Lifecycle;
@@ -18,7 +19,8 @@ internal static class LifecycleEndpoints
         api.MapPut("/users/{address}/lock",
                 (string address, NewLock wanted, Caller caller, LockOperations locks, CancellationToken cancel) =>
                     locks.SetUserAsync(caller, address, wanted, cancel).NoContentAsync())
-            .Describe("lockUser", "Locks a user, or changes the message", 404, 409).WithDescription(Effect);
+            .Describe("lockUser", "Locks a user, or changes the message", 404, 409).WithDescription(Effect)
+            .WritesBack(LifecycleWriteBack.Lock);
         api.MapDelete("/users/{address}/lock",
                 (string address, Caller caller, LockOperations locks, CancellationToken cancel) =>
                     locks.SetUserAsync(caller, address, null, cancel).NoContentAsync())
@@ -32,7 +34,8 @@ internal static class LifecycleEndpoints
         api.MapPut("/tenants/{name}/lock",
                 (string name, NewLock wanted, Caller caller, LockOperations locks, CancellationToken cancel) =>
                     locks.SetTenantAsync(caller, name, wanted, cancel).NoContentAsync())
-            .Describe("lockTenant", "Locks a tenant, or changes the message", 404, 409).WithDescription(Effect);
+            .Describe("lockTenant", "Locks a tenant, or changes the message", 404, 409).WithDescription(Effect)
+            .WritesBack(LifecycleWriteBack.Lock);
         api.MapDelete("/tenants/{name}/lock",
                 (string name, Caller caller, LockOperations locks, CancellationToken cancel) =>
                     locks.SetTenantAsync(caller, name, null, cancel).NoContentAsync())
@@ -45,7 +48,8 @@ internal static class LifecycleEndpoints
                 (string name, bool? forGood, Caller caller, TerminationOperations tenants, CancellationToken cancel) =>
                     tenants.TerminateAsync(caller, name, forGood == true, cancel).OkAsync())
             .Describe("terminateTenant", "Terminates a tenant with its domains, users and mail", 404, 409)
-            .WithDescription("Everything is erased after Quota.KeepRemovedUsers, or now if forGood is true.");
+            .WithDescription("Everything is erased after Quota.KeepRemovedUsers, or now if forGood is true.")
+            .WritesBack(LifecycleWriteBack.Termination);
         api.MapDelete("/tenants/{name}/termination",
                 (string name, Caller caller, TerminationOperations tenants, CancellationToken cancel) =>
                     tenants.RestoreAsync(caller, name, cancel).NoContentAsync())

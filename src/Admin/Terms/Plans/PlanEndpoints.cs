@@ -1,5 +1,6 @@
 using MailCluster.Admin.Accounts.Provisioning;
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Terms.Plans;
@@ -22,7 +23,8 @@ internal static class PlanEndpoints
                 (string name, PlanDefinition wanted, Caller caller, PlanOperations plans, CancellationToken cancel) =>
                     ProvisioningEndpoints.SendAsync(plans.ReplaceAsync(caller, name, wanted, cancel)))
             .Describe("putPlan", "Adds a plan, or replaces all its values", 409)
-            .WithDescription("The values apply at once to all who have the plan. Warnings name what exceeds them.");
+            .WithDescription("The values apply at once to all who have the plan. Warnings name what exceeds them.")
+            .WritesBack(Permission.ChangeHost, "tenants", "users");
         api.MapPatch("/plans/{name}",
                 (string name, PlanDefinition change, Caller caller, PlanOperations plans, CancellationToken cancel) =>
                     plans.ChangeAsync(caller, name, change, cancel).NoContentAsync())

@@ -27,6 +27,10 @@ internal sealed class QuotaOperations(
 
     public static string NameOf(QuotaLevel level) => level.ToString().ToLowerInvariant();
 
+    /// <summary>Returns the permission that a change of the limits needs.</summary>
+    public static Permission PermissionFor(QuotaLevel level) =>
+        level == QuotaLevel.Tenant ? Permission.ChangeHost : Permission.ChangeTenant;
+
     public static long? Percent(long? used, EffectiveLimits limits)
     {
         if (used is null || limits.Storage.Value is not { } storage)
@@ -153,8 +157,7 @@ internal sealed class QuotaOperations(
         Caller caller, QuotaLevel level, string name, NewLimits asked, bool isWhole, bool mayShorten,
         CancellationToken cancellationToken)
     {
-        var permission = level == QuotaLevel.Tenant ? Permission.ChangeHost : Permission.ChangeTenant;
-        if (caller.Require(permission) is { } denied)
+        if (caller.Require(PermissionFor(level)) is { } denied)
         {
             return denied;
         }

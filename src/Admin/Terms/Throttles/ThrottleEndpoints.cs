@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using MailCluster.Admin.Http;
+using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Terms.Throttles;
@@ -25,7 +26,8 @@ internal static class ThrottleEndpoints
                 (string address, NewThrottle wanted, Caller caller, ThrottleOperations throttles,
                     CancellationToken cancel) => throttles.SetUserAsync(caller, address, wanted, cancel).OkAsync())
             .Describe("throttleUser", "Slows down a user for a while, or refuses one of its addresses", 404, 409)
-            .WithDescription(Effect);
+            .WithDescription(Effect)
+            .WritesBack(Permission.ChangeHost, "downloadedToday");
         api.MapDelete("/users/{address}/throttle",
                 (string address, [Description(Client)] string? client, Caller caller, ThrottleOperations throttles,
                     CancellationToken cancel) =>
@@ -41,7 +43,8 @@ internal static class ThrottleEndpoints
                 (string name, NewThrottle wanted, Caller caller, ThrottleOperations throttles,
                     CancellationToken cancel) => throttles.SetTenantAsync(caller, name, wanted, cancel).OkAsync())
             .Describe("throttleTenant", "Slows down the users of a tenant together for a while", 404, 409)
-            .WithDescription(Effect);
+            .WithDescription(Effect)
+            .WritesBack(Permission.ChangeHost);
         api.MapDelete("/tenants/{name}/throttle",
                 (string name, Caller caller, ThrottleOperations throttles, CancellationToken cancel) =>
                     throttles.LiftTenantAsync(caller, name, cancel).NoContentAsync())
