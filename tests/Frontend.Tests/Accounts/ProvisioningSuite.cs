@@ -81,7 +81,9 @@ public abstract class ProvisioningSuite(ManagedNode node)
         Assert.Equal(409, (await SendAsync(HttpMethod.Put, $"administrators/boss@{d}", "{}")).Status);
         Assert.Equal(400, (await SendAsync(HttpMethod.Put, $"administrators/new@{d}", "{}")).Status);
         await SendAsync(HttpMethod.Put, $"tenants/{d}/second-factor", """{"required":true}""");
-        Assert.Equal((200, """{"required":true}"""), await SendAsync(HttpMethod.Get, $"tenants/{d}/second-factor", ""));
+        Assert.Equal(
+            (200, $$"""{"required":true,"tenant":"{{d}}"}"""),
+            await SendAsync(HttpMethod.Get, $"tenants/{d}/second-factor", ""));
         await node.RefusedAsync("point to itself", $"alias set info@{d} INFO@{d}");
         await node.RefusedAsync("No such alias", $"alias set inof@{d} ann@{d}");
     }

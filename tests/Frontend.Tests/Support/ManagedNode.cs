@@ -45,6 +45,9 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false, boo
 
     public LoopbackDns Dns => _dns;
 
+    /// <inheritdoc cref="RunningNode.MayChangeHost"/>
+    public bool MayChangeHost { get; init; }
+
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     private string BackupFile => Path.Combine(_scratch.FullName, BackupName);
@@ -83,6 +86,7 @@ public abstract class ManagedNode(bool isCluster, bool hasMasterKey = false, boo
         var node = new RunningNode
         {
             Resolver = _dns.EndPoint,
+            MayChangeHost = MayChangeHost,
             Settings =
             {
                 ["Node:Name"] = name,
