@@ -30,6 +30,7 @@ plugins:
 hooks:
   - site/layout.py
   - site/github_markdown.py
+  - site/examples.py
   - site/link_check.py
   - site/search_index.py
   - site/setting_anchors.py

@@ -60,6 +60,8 @@ else
   install -m 0644 src/Web/Assets/htmx-license.txt "$manual"
   find docs -type f -exec install -D -m 0644 {} "$manual/{}" \;
   install -D -m 0644 -t "$manual/scenarios" scenarios/*.json
+  install -D -m 0644 -t "$manual/examples/billing-client" \
+    examples/billing-client/{README.md,billing.ts,package.json,package-lock.json,tsconfig.json}
   # A comment in the packaged configuration names this path.
   ln -s docs/configuration.md "$manual/configuration.md"
   # What the program says of itself, for man(1) and for the shells.
