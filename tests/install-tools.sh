@@ -183,7 +183,8 @@ install_billing_client() {
   example=$(dirname "$0")/../examples/billing-client
   hash=$(sha256sum <"$example/package-lock.json")
   folder=${XDG_CACHE_HOME:-$HOME/.cache}/mailcluster/billing-client-${hash:0:12}
-  [ ! -d "$folder" ] && command -v npm >/dev/null || return 0
+  # npm writes this file last, so an interrupted installation is repeated.
+  [ ! -f "$folder/node_modules/.package-lock.json" ] && command -v npm >/dev/null || return 0
   mkdir -p "$folder"
   cp "$example/package.json" "$example/package-lock.json" "$folder"
   if ! (cd "$folder" && npm ci --silent --no-audit --no-fund --ignore-scripts); then
