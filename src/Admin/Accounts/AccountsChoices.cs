@@ -21,6 +21,10 @@ internal static class AccountsChoices
         "remove-alias", "set-group", "remove-group",
     ];
 
+    /// <summary>The actions of <see cref="BulkOperations.RunAsync"/>.</summary>
+    private static readonly string[] BulkActions =
+        ["suspend", "resume", "require-change", "revoke-invitation", "remove"];
+
     public static void AddTo(Choices choices)
     {
         var dmarcActions = Words.Of<DmarcAction>();
@@ -40,7 +44,7 @@ internal static class AccountsChoices
         choices.Property<SyncChange>(change => change.Action, SyncActions);
         choices.Property<AccessRequest>(
             request => request.Access, Words.ConstantsOf(typeof(AccessRequest), AccessRequest.Forms));
-        choices.Property<BulkRequest>(request => request.Action, Words.Listed(BulkRequest.Forms));
+        choices.Property<BulkRequest>(request => request.Action, BulkActions);
 
         var orders = UserSelection.Sorts.Keys.SelectMany(sort => (string[])[sort, $"{sort}-desc"]);
         choices.Parameter("sort", orders, "searchUsers");

@@ -32,6 +32,7 @@ internal static class DomainsChoices
         string[] recordTypes = ["MX", "TXT", "SRV", "CNAME"];
         choices.Property<DomainRecordView>(view => view.Type, recordTypes);
         choices.Property<DomainRecordView>(view => view.State, Words.Of<RecordState>());
+        choices.Property<DomainRecordView>(view => view.Purpose, Words.ConstantsOf(typeof(RecordPurpose)));
         choices.Property<MxStateView>(view => view.State, Words.Of(except: [RecordState.Right, RecordState.Unknown]));
         choices.Property<RecordChangeView>(view => view.Type, recordTypes);
         choices.Property<RecordChangeView>(view => view.Replace, RecordGroup.All);

@@ -78,6 +78,7 @@ internal static class AdminDocument
         var contracts = services.GetRequiredService<SchemaContracts>().ByName;
         ExactTypes.Apply(document);
         ParameterTexts.Apply(document);
+        NarrowValues.Apply(document);
         ChoiceTable.Create().Apply(document, contracts);
         ResponseSchemas.Apply(document, contracts);
         ErrorResponses.Apply(document);

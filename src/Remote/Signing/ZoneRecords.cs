@@ -16,21 +16,21 @@ internal static class ZoneRecords
 
     public static string Purpose(this PublishedRecord record) => (record.Type, record.Name.Split('.')[0]) switch
     {
-        ("MX", _) => "MX",
-        _ when record.IsDkim() => "DKIM",
-        ("TXT", "_dmarc") => "DMARC",
-        ("TXT", "_mta-sts") => "MTA-STS",
-        ("TXT", "_smtp") => "TLS reports",
-        ("TXT", _) => "SPF",
-        (_, "mta-sts") => "MTA-STS policy",
-        (_, "autoconfig") => "Thunderbird setup",
-        (_, "autodiscover" or "_autodiscover") => "Outlook setup",
-        (_, "_imap" or "_imaps") => "IMAP setup",
-        (_, "_pop3" or "_pop3s") => "POP3 setup",
-        (_, "_caldavs") => "Calendar setup",
-        (_, "_carddavs") => "Contacts setup",
-        (_, "_jmap") => "JMAP setup",
-        _ => "SMTP setup",
+        ("MX", _) => RecordPurpose.Mx,
+        _ when record.IsDkim() => RecordPurpose.Dkim,
+        ("TXT", "_dmarc") => RecordPurpose.Dmarc,
+        ("TXT", "_mta-sts") => RecordPurpose.MtaSts,
+        ("TXT", "_smtp") => RecordPurpose.TlsReports,
+        ("TXT", _) => RecordPurpose.Spf,
+        (_, "mta-sts") => RecordPurpose.MtaStsPolicy,
+        (_, "autoconfig") => RecordPurpose.ThunderbirdSetup,
+        (_, "autodiscover" or "_autodiscover") => RecordPurpose.OutlookSetup,
+        (_, "_imap" or "_imaps") => RecordPurpose.ImapSetup,
+        (_, "_pop3" or "_pop3s") => RecordPurpose.Pop3Setup,
+        (_, "_caldavs") => RecordPurpose.CalendarSetup,
+        (_, "_carddavs") => RecordPurpose.ContactsSetup,
+        (_, "_jmap") => RecordPurpose.JmapSetup,
+        _ => RecordPurpose.SmtpSetup,
     };
 
     /// <summary>Writes the records for the import of a DNS provider (RFC 1035 §5.1; $TTL is RFC 2308 §4).</summary>
@@ -82,8 +82,10 @@ internal static class ZoneRecords
         (RecordState.Right, _) when record.IsOwnersValue => "Keep the published record:",
         (RecordState.Right, _) when record.Type is "TXT" or "CNAME" && record.Found != record.Wanted =>
             "Keep the published record, which is as good as:",
-        (RecordState.Different, "SPF") => "Keep a single SPF record: replace the published one with this, by hand:",
-        (RecordState.Unknown, "SPF" or "DMARC") => "The DNS lookup failed. Add this only if there is no such record:",
+        (RecordState.Different, RecordPurpose.Spf) =>
+            "Keep a single SPF record: replace the published one with this, by hand:",
+        (RecordState.Unknown, RecordPurpose.Spf or RecordPurpose.Dmarc) =>
+            "The DNS lookup failed. Add this only if there is no such record:",
         _ => null,
     };
 }

@@ -57,10 +57,9 @@ internal sealed class Choices
             SetKeys(properties.GetValueOrDefault(key) ?? throw Missing($"{key.Owner.Name}.{key.Name}"), names);
         }
 
-        var parameters = ParametersOf(document);
         foreach (var (key, values) in _parameters)
         {
-            SetValues(parameters.GetValueOrDefault(key) ?? throw Missing($"{key.Name} of {key.Operation}"), values);
+            SetValues(document.Parameter(key.Operation, key.Name)["schema"]!.AsObject(), values);
         }
     }
 
@@ -76,16 +75,6 @@ internal sealed class Choices
             where property.AttributeProvider is MemberInfo
             let key = (contract.Value.Type, ((MemberInfo)property.AttributeProvider!).Name)
             select (key, document.Schemas()[contract.Key]?["properties"]?[property.Name] as JsonObject);
-        return schemas.ToDictionary();
-    }
-
-    private static Dictionary<(string Operation, string Name), JsonObject?> ParametersOf(JsonObject document)
-    {
-        var schemas =
-            from route in document.Operations()
-            from parameter in route.Operation.Parameters()
-            let key = ((string)route.Operation["operationId"]!, (string)parameter["name"]!)
-            select (key, parameter["schema"] as JsonObject);
         return schemas.ToDictionary();
     }
 

@@ -19,6 +19,19 @@ internal static class DocumentNodes
     public static IEnumerable<JsonObject> Parameters(this JsonObject operation) =>
         (operation["parameters"]?.AsArray() ?? []).OfType<JsonObject>();
 
+    /// <summary>Ignores the letter case, as the node does.</summary>
+    public static bool IsNamed(this JsonObject parameter, string name) =>
+        name.Equals((string?)parameter["name"], StringComparison.OrdinalIgnoreCase);
+
+    /// <exception cref="InvalidOperationException">The document lacks the parameter.</exception>
+    public static JsonObject Parameter(this JsonObject document, string operationId, string name)
+    {
+        var parameters = document.Operations().Where(route => (string?)route.Operation["operationId"] == operationId)
+            .SelectMany(static route => route.Operation.Parameters());
+        return parameters.FirstOrDefault(parameter => parameter.IsNamed(name))
+            ?? throw new InvalidOperationException($"The document has no parameter {name} of {operationId}.");
+    }
+
     /// <summary>Returns the members that are objects. A missing node has none.</summary>
     public static IEnumerable<(string Name, JsonObject Value)> Members(this JsonNode? node) =>
         from member in node as JsonObject ?? []

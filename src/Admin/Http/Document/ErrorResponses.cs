@@ -36,7 +36,7 @@ internal static class ErrorResponses
     private static IEnumerable<int> CommonStatuses(string method, JsonObject operation)
     {
         var namesObject = operation["requestBody"] is not null || operation.Parameters().Any(static parameter =>
-            (string?)parameter["in"] == "path" || (string?)parameter["name"] == "tenant");
+            (string?)parameter["in"] == "path" || parameter.IsNamed("tenant"));
         if (namesObject)
         {
             yield return StatusCodes.Status404NotFound;

@@ -1,9 +1,8 @@
-using System.Text.Json;
 using System.Text.Json.Nodes;
 
 namespace MailCluster.Admin.Http.Document;
 
-/// <summary>Spells parameters as the manual does, and describes those that several routes have in common.</summary>
+/// <summary>Describes the parameters that several routes have in common.</summary>
 internal static class ParameterTexts
 {
     private const string User = "The user's address";
@@ -46,7 +45,7 @@ internal static class ParameterTexts
         ["webhooks"] = "The webhook's id",
     };
 
-    private static readonly Dictionary<string, string> OfQuery = new()
+    private static readonly Dictionary<string, string> OfQuery = new(StringComparer.OrdinalIgnoreCase)
     {
         ["after"] = "The \"next\" value of the previous response. Omit it in the first request",
         ["dryRun"] = "Reports what would happen, but changes nothing",
@@ -77,9 +76,7 @@ internal static class ParameterTexts
         }
         else
         {
-            // A parameter that is bound to a property has its capital letter. The node ignores the case.
-            name = JsonNamingPolicy.CamelCase.ConvertName(name);
-            parameter["name"] = name;
+            // A parameter that is bound to a property has its capital letter. Generated clients depend on it.
             text = OfQuery.GetValueOrDefault(name);
         }
 

@@ -19,8 +19,4 @@ internal static class Words
         .. type.GetFields(BindingFlags.Public | BindingFlags.Static).Where(static field => field.IsLiteral)
             .Select(static field => field.GetRawConstantValue()).OfType<string>().Except(except),
     ];
-
-    /// <summary>Splits a list from a message, such as "open, done (by the user) or skipped".</summary>
-    public static string[] Listed(string forms) =>
-        [.. forms.Split([", ", " or "], StringSplitOptions.None).Select(static form => form.Split(' ')[0])];
 }

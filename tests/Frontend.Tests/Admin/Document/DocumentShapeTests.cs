@@ -13,7 +13,7 @@ public sealed partial class DocumentShapeTests(RunningNode node) : IClassFixture
     private static readonly string[] OpenStrings =
     [
         // Each feature adds its own.
-        "AuditView.action", "listAudit.action", "ReferenceView.kind",
+        "AuditView.action", "listAudit.Action", "ReferenceView.kind",
 
         // The sender of a report chooses them.
         "TlsResultView.outcome", "TlsResultView.policy",
@@ -60,7 +60,8 @@ public sealed partial class DocumentShapeTests(RunningNode node) : IClassFixture
             where ChoiceName().IsMatch(value.Name) || ListOfWords().IsMatch(value.Description)
             select value.Name;
 
-        var (missing, stale) = (unlisted.Except(OpenStrings), OpenStrings.Except(unlisted));
+        var missing = unlisted.Except(OpenStrings);
+        var stale = OpenStrings.Except(unlisted);
         Assert.True(!missing.Any(), $"Declare the choice, or add it to OpenStrings: {string.Join(", ", missing)}");
         Assert.Empty(stale);
     }
@@ -138,6 +139,34 @@ public sealed partial class DocumentShapeTests(RunningNode node) : IClassFixture
             schemas["QuarantineSettingsOutput"]!["required"]!.ToJsonString());
     }
 
+    /// <summary>A generated client has these names in its code.</summary>
+    [Theory]
+    [InlineData("listUsageDays", "After")]
+    [InlineData("listUsageDays", "TenantId")]
+    [InlineData("previewPublishing", "replace")]
+    public async Task A_query_parameter_keeps_its_released_spelling(string operation, string name)
+    {
+        var document = await ApiDocument.FetchAsync(node);
+
+        Assert.Equal(name, (string?)document.Parameter(operation, name)["name"]);
+    }
+
+    [Fact]
+    public async Task A_value_that_accepts_less_than_its_type_says_so()
+    {
+        var document = await ApiDocument.FetchAsync(node);
+        var sending = document.Schemas()["PlanDefinition"]!["properties"]!["sending"]!.AsObject();
+
+        Assert.Equal("date", (string?)document.Parameter("listUsageDays", "From")["schema"]!["format"]);
+        Assert.Equal("date", (string?)document.Parameter("listUsageDays", "To")["schema"]!["format"]);
+        Assert.EndsWith(
+            "mx, spf, dkim, dmarc, optional", DescriptionOf(document.Parameter("previewPublishing", "replace")),
+            StringComparison.Ordinal);
+        Assert.EndsWith(
+            "fields destinationMessagesPerMinute, destinationConnections, hideClientAddress, arcSealing, arcDomain",
+            DescriptionOf(sending), StringComparison.Ordinal);
+    }
+
     /// <summary>Returns all properties, parameters and bodies.</summary>
     private static List<Value> ValuesOf(JsonObject document)
     {
@@ -159,7 +188,8 @@ public sealed partial class DocumentShapeTests(RunningNode node) : IClassFixture
     private static string DescriptionOf(JsonObject described) => (string?)described["description"] ?? "";
 
     [GeneratedRegex(
-        @"\.(state|status|kind|type|role|mode|scope|action|events?|level|outcome|result|protocol|format|algorithms?)$")]
+        @"\.(state|status|kind|type|role|mode|scope|action|events?|level|outcome|result|protocol|format|algorithms?)$",
+        RegexOptions.IgnoreCase)]
     private static partial Regex ChoiceName();
 
     /// <summary>Matches a list such as "open, done or skipped" at the start of a text, or after a colon.</summary>
