@@ -4,13 +4,13 @@ import type { components, paths } from "./api.d.ts";
 
 type Problem = components["schemas"]["ProblemDetails"];
 
-const token = process.env.MAILCLUSTER_TOKEN;
+const token = process.env.MAILCLUSTER_ADMIN_TOKEN;
 if (!token) {
-  throw new Error("Set MAILCLUSTER_TOKEN to a token of the host.");
+  throw new Error("Set MAILCLUSTER_ADMIN_TOKEN to a token of the host.");
 }
 
 const api = createClient<paths>({
-  baseUrl: process.env.MAILCLUSTER_URL ?? "http://127.0.0.1:8080",
+  baseUrl: process.env.MAILCLUSTER_ADMIN_URL ?? "http://127.0.0.1:8080",
   headers: { Authorization: `Bearer ${token}` },
 });
 
@@ -119,16 +119,17 @@ async function terminateAndUndo(): Promise<void> {
   console.log(`Terminated. It can be undone until ${restorableUntil}.`);
 
   // The name stays reserved, so a new order cannot inherit the old mail.
-  const { error } = await api.PUT("/admin/v1/tenants/{name}", { params: ofTenant, body: { plan: "small" } });
-  if (error?.code === "terminated") {
-    console.log("A new order is refused, so the customer gets the old tenant back.");
+  const { error, response } = await api.PUT("/admin/v1/tenants/{name}", { params: ofTenant, body: { plan: "small" } });
+  if (error?.code !== "terminated") {
+    throw new Error(`Expected the error "terminated", but got HTTP ${response.status} ${error?.code ?? ""}`);
   }
 
+  console.log("A new order is refused, so the customer gets the old tenant back.");
   await ok(api.DELETE("/admin/v1/tenants/{name}/termination", { params: ofTenant }));
 }
 
 async function printUsage(): Promise<void> {
-  let query: { tenant: string; after?: string } = { tenant: customer };
+  let query: { Tenant: string; After?: string } = { Tenant: customer };
   while (true) {
     const page = await ok(api.GET("/admin/v1/usage/days", { params: { query } }));
     for (const day of page.items) {
@@ -138,7 +139,7 @@ async function printUsage(): Promise<void> {
     if (page.next === null) {
       return;
     }
-    query = { ...query, after: page.next };
+    query = { ...query, After: page.next };
   }
 }
 
@@ -153,6 +154,7 @@ await definePlans();
 await order();
 await addUserOrUpgrade(`bob@${domain}`, "cedar pocket lantern");
 await lockUntilPaid();
+// This downgrade succeeds with a warning, because the tenant has more users than the small plan allows.
 await changePlan("small");
 await terminateAndUndo();
 await printUsage();

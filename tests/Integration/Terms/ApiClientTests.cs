@@ -51,8 +51,8 @@ public sealed class ApiClientTests
         string Npm(string script)
         {
             ProcessStartInfo start = new("npm", ["run", "--silent", script]) { WorkingDirectory = project };
-            start.Environment["MAILCLUSTER_URL"] = node.Http.ToString().TrimEnd('/');
-            start.Environment["MAILCLUSTER_TOKEN"] = token;
+            start.Environment["MAILCLUSTER_ADMIN_URL"] = node.Http.ToString();
+            start.Environment["MAILCLUSTER_ADMIN_TOKEN"] = token;
             start.Environment["no_proxy"] = "127.0.0.1";
             start.Environment["npm_config_update_notifier"] = "false";
             ToolResult result = Tool.Try(start, null);

@@ -7,7 +7,10 @@ type Json<T> = { content: { "application/json": T } };
 /** Fails to compile unless the first type is assignable to the second. */
 type Assignable<T extends To, To> = T;
 
-/** The paths at which the response of GET is no valid body for PUT. */
+/**
+ * The paths at which the type of GET's response is not assignable to PUT's body. Only the types of shared fields are
+ * compared: a field that only the response has passes here, although the node may refuse it.
+ */
 type NotWritable = {
   [Path in keyof paths]: paths[Path] extends {
     get: { responses: { 200: Json<infer Read> } };
