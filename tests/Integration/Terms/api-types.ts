@@ -14,20 +14,9 @@ type Assignable<T extends To, To> = T;
 type NotWritable = {
   [Path in keyof paths]: paths[Path] extends {
     get: { responses: { 200: Json<infer Read> } };
-    put: { requestBody: Json<infer Written> };
+    put: { requestBody?: Json<infer Written> };
   } ? ([Read] extends [Written] ? never : Path) : never;
 }[keyof paths];
-
-/** At these paths, GET and PUT have different shapes. */
-type OtherShape =
-  | "/admin/v1/tenants/{name}"
-  | "/admin/v1/domains/{domain}/keys/{selector}"
-  | "/admin/v1/name-server"
-  | "/admin/v1/tenants/{name}/archive"
-  | "/admin/v1/tenants/{name}/directory"
-  | `/admin/v1/${"users/{address}" | "tenants/{name}"}/throttle`
-  | `/admin/v1/${"users/{address}" | "administrators/{name}"}/recovery`
-  | `/admin/v1/quotas/${"tenants" | "domains" | "mailboxes"}/{name}`;
 
 /** The schemas with a property that has no type, or that can only be empty. */
 type Untyped = {
@@ -38,7 +27,7 @@ type Untyped = {
 }[keyof Schemas];
 
 export type Checks = [
-  Assignable<NotWritable, OtherShape>,
+  Assignable<NotWritable, never>,
   Assignable<Untyped, never>,
 
   // Responses have exact types.
