@@ -1,10 +1,9 @@
 using MailCluster.Admin.Http.WriteBack;
 using MailCluster.Admin.Operations;
-using MailCluster.Shared.Accounts;
 
 namespace MailCluster.Admin.Access.PasswordRules;
 
-/// <summary>The host's rule is always enforced, so a rule that is not enforced must be the default.</summary>
+/// <summary>The host's rule is always enforced, and only DELETE brings the default rule back.</summary>
 internal static class PasswordRuleWriteBack
 {
     public static readonly WriteBackRule Rule = new(Permission.ChangeHost)
@@ -20,14 +19,11 @@ internal static class PasswordRuleWriteBack
             return RouteCall.Put(edit.ToRequest());
         }
 
-        var length = PasswordRule.Default.MinLength;
-        if (JsonValues.AreSame(length, edit.Wanted["minLength"]))
+        if (edit.Changes("enforced"))
         {
-            return RouteCall.Delete;
+            return ResourceEdit.RefuseRemovalBy("enforced");
         }
 
-        return Refusal.Invalid(
-            "The rule",
-            $"Only the default rule is not enforced. Set \"enforced\" to true, or \"minLength\" to {length}.");
+        return Refusal.Invalid("The rule", "Only the default rule is not enforced. Set \"enforced\" to true.");
     }
 }

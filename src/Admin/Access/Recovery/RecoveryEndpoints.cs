@@ -19,7 +19,7 @@ internal static class RecoveryEndpoints
                     CancellationToken cancel) =>
                     recovery.AllowAsync(caller, name, policy.Allowed, cancel).NoContentAsync())
             .Describe("setRecoveryPolicy", "Allows or forbids recovery addresses in a tenant", 404)
-            .WritesBack(Permission.ChangeTenant);
+            .WritesBack(new WriteBackRule(Permission.ChangeTenant) { Marker = "tenant" });
         MapUsers(api);
         MapAdministrators(api);
     }

@@ -4,7 +4,7 @@ using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Access.Recovery;
 
-/// <summary>An edited recovery address gets one confirmation link, and null removes the address.</summary>
+/// <summary>An edited recovery address gets one confirmation link.</summary>
 internal static class RecoveryWriteBack
 {
     public static WriteBackRule RuleFor(Permission permission) => new(permission)
@@ -17,7 +17,7 @@ internal static class RecoveryWriteBack
     {
         if (edit.Wanted["address"] is not { } address)
         {
-            return RouteCall.Delete;
+            return edit.KeepDespite("address");
         }
 
         var hasLink = JsonNode.DeepEquals(address, edit.Current["pending"]);

@@ -28,6 +28,6 @@ internal static class SecondFactorEndpoints
                     factors.RequireAsync(caller, name, policy.Required, cancel).NoContentAsync())
             .Describe("requireSecondFactor", "Sets whether a tenant's users and administrators need one", 404)
             .WithDescription("While it is required, mail and calendar clients need app passwords.")
-            .WritesBack(Permission.ChangeTenant);
+            .WritesBack(new WriteBackRule(Permission.ChangeTenant) { Marker = "tenant" });
     }
 }

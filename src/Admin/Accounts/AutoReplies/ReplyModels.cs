@@ -13,7 +13,7 @@ public sealed record ReplyView(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? TimeZone { get; init; }
 
-    [Description("In a response, the user. A request with this field changes the reply only if it differs")]
+    [Description("In a response, the user. A request that names its own user changes the reply only if it differs")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Address { get; init; }
 

@@ -9,13 +9,25 @@ internal static class ReplyWriteBack
     public static readonly WriteBackRule Rule = new(Permission.ChangeMailbox)
     {
         Marker = "address",
+        OmittedMeansNull = true,
         Informational = ["savedText", "scriptState", "scriptName", "scriptText"],
         Translate = Translate,
     };
 
     private static Outcome<RouteCall> Translate(ResourceEdit edit)
     {
-        var turnsOff = edit.ChangesOnly("text") && edit.Wanted["text"]?.ToString() is "";
-        return turnsOff ? RouteCall.Patch(new() { ["enabled"] = false }) : RouteCall.Put(edit.ToRequest());
+        var hasNoText = edit.Wanted["text"]?.ToString() is "";
+        if (hasNoText && edit.ChangesOnly("text"))
+        {
+            return RouteCall.Patch(new() { ["enabled"] = false });
+        }
+
+        if (hasNoText && !edit.Changes("text"))
+        {
+            return Refusal.Invalid(
+                "The text", "The reply is off. To change it, also set \"text\", which turns the reply on.");
+        }
+
+        return RouteCall.Put(edit.ToRequest());
     }
 }

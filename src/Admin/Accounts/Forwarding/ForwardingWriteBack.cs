@@ -17,7 +17,7 @@ internal static class ForwardingWriteBack
     {
         if (edit.Wanted["targets"] is JsonArray { Count: 0 })
         {
-            return edit.DeleteBecauseOf("targets");
+            return edit.KeepDespite("targets");
         }
 
         var request = edit.ToRequest();

@@ -22,6 +22,16 @@ internal static class TenantWriteBack
 
     private static Outcome<RouteCall> Translate(ResourceEdit edit)
     {
+        if (edit.Changes("suspended") && edit.Wanted["suspended"].IsFalse())
+        {
+            return ResourceEdit.RefuseRemovalBy("suspended", "To resume the tenant, use PATCH.");
+        }
+
+        if (edit.Wanted["dmarc"] is null)
+        {
+            return Refusal.Invalid("The request", "The value at $.dmarc must not be null. The default is junk.");
+        }
+
         var change = edit.ToPartialRequest();
         if (edit.Changes("plan"))
         {

@@ -18,6 +18,15 @@ internal static class UserWriteBack
 
     private static Outcome<RouteCall> Translate(ResourceEdit edit)
     {
+        // A stale copy would lift a new suspension, or turn the tenant's former one into the user's own.
+        if (edit.Changes("suspended"))
+        {
+            return Refusal.Conflict(
+                "The field cannot be changed here",
+                "\"suspended\" differs from its present value, and the body may be out of date. Nothing was changed. "
+                + "To change it, use PUT users/{address}/suspension. Otherwise read the user again.");
+        }
+
         // A new password clears the flag, so it is out of date when the client repeats its request.
         var setsPassword = edit.Changes("password") || edit.Changes("hash");
         var isOutdated = setsPassword && edit.Wanted[MustChangePassword].IsTrue();

@@ -4,13 +4,13 @@ using MailCluster.Admin.Operations;
 
 namespace MailCluster.Admin.Domains.RelayDomains;
 
-/// <summary>An empty list of hosts ends the relaying.</summary>
+/// <summary>A response has no hosts if the domain is not relayed. Only DELETE ends the relaying.</summary>
 internal static class RelayWriteBack
 {
     public static readonly WriteBackRule Rule = new(Permission.ChangeTenant)
     {
         Informational = ["queued", "warnings"],
         Translate = static edit => edit.Wanted["hosts"] is JsonArray { Count: 0 }
-            ? edit.DeleteBecauseOf("hosts") : RouteCall.Put(edit.ToRequest()),
+            ? edit.KeepDespite("hosts") : RouteCall.Put(edit.ToRequest()),
     };
 }

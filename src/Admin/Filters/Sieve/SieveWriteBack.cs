@@ -27,13 +27,27 @@ internal static class SieveWriteBack
 
     private static Outcome<RouteCall> Translate(ResourceEdit edit)
     {
-        var store = RouteCall.Put(edit.ToRequest());
-        if (!edit.Changes(Active) || edit.Wanted["activate"].IsTrue())
+        if (edit.Wanted["activate"] is { } flag && !flag.IsFlag())
         {
-            return store;
+            return Refusal.Invalid("The request", "The value at $.activate must be true or false.");
         }
 
-        var change = edit.Wanted[Active].IsTrue() ? Activate : Deactivate;
-        return edit.ChangesOnly(Active) ? change : store with { Next = change };
+        var wasActive = edit.Current[Active].IsTrue();
+        var isActive = edit.Wanted[Active].IsTrue() || edit.Wanted["activate"].IsTrue();
+        var hasBytes = edit.Wanted["bytes"]?.ToString() is { Length: > 0 };
+        if (!edit.Changes("content") && !hasBytes)
+        {
+            if (isActive == wasActive)
+            {
+                return RouteCall.Get;
+            }
+
+            return isActive ? Activate : Deactivate;
+        }
+
+        // One call stores and activates, so that a script with an error does not replace the old one.
+        var request = edit.ToRequest();
+        request["activate"] = isActive;
+        return RouteCall.Put(request) with { Next = wasActive && !isActive ? Deactivate : null };
     }
 }

@@ -18,12 +18,20 @@ internal sealed class ResourceEdit(
 
     public JsonObject Current => current;
 
+    /// <summary>The client's copy, with the fields that are ignored.</summary>
+    public JsonObject Sent => body;
+
     /// <summary>The resource with the changes, and with the request fields that the client has added.</summary>
     public JsonObject Wanted { get; } = current.DeepClone().AsObject();
 
     /// <summary>Compares the body with the resource, and returns the call that makes the changes.</summary>
     public Outcome<RouteCall> Translate()
     {
+        if (rule.OmittedMeansNull)
+        {
+            AddOmittedFields();
+        }
+
         if (Merge(body, Wanted, shape.Response, "") is { } invalid)
         {
             return invalid;
@@ -34,17 +42,12 @@ internal sealed class ResourceEdit(
             return RefuseChangeOf(readOnly);
         }
 
-        if (_changed.Count > 0)
-        {
-            return rule.Translate(this);
-        }
-
         if (_ignored.Count > 0)
         {
-            caller.Warn($"Nothing was changed. These fields differ, but cannot be set: {string.Join(", ", _ignored)}.");
+            caller.Warn($"These fields differ, but cannot be set and were ignored: {string.Join(", ", _ignored)}.");
         }
 
-        return RouteCall.Get;
+        return _changed.Count > 0 ? rule.Translate(this) : RouteCall.Get;
     }
 
     /// <summary>Returns whether the field, or a field inside it, has changed.</summary>
@@ -61,12 +64,12 @@ internal sealed class ResourceEdit(
     /// <summary>Returns only the changed values that the PUT request has a field for.</summary>
     public JsonObject ToPartialRequest() => Select(Changes);
 
-    /// <summary>Removes the resource, for a body whose field says that there is none.</summary>
-    public RouteCall DeleteBecauseOf(string field)
+    /// <summary>Answers a body whose field says that there is no such resource or state.</summary>
+    public Outcome<RouteCall> KeepDespite(string field)
     {
         if (Changes(field))
         {
-            return RouteCall.Delete;
+            return RefuseRemovalBy(field);
         }
 
         caller.Warn($"Nothing was changed. With this value of \"{field}\", the other fields are not stored.");
@@ -76,8 +79,26 @@ internal sealed class ResourceEdit(
     /// <summary>The client has either edited the field, or read it before another change.</summary>
     public static Refusal RefuseChangeOf(string field) => Refusal.Conflict(
         "The field cannot be changed here",
-        $"\"{field}\" differs from its present value, and this route cannot change it. Nothing was changed. Use the "
-        + "route for that field, or read the resource again.");
+        $"\"{field}\" differs from its present value, and this route cannot change it. Nothing was changed. Read "
+        + "the resource again, and leave that field as it is.");
+
+    /// <summary>A write-back never removes a resource or lifts a protective state, because it may be stale.</summary>
+    public static Refusal RefuseRemovalBy(string field, string advice = "To remove it, use DELETE.") =>
+        Refusal.Conflict(
+            "A write-back cannot remove anything",
+            $"This value of \"{field}\" would remove what is set now, and the body may be out of date. Nothing was "
+            + $"changed. {advice} Otherwise read the resource again.");
+
+    private void AddOmittedFields()
+    {
+        foreach (var field in shape.Response.Properties)
+        {
+            if (IsEditable(field.Name) && !rule.Informational.Contains(field.Name))
+            {
+                body.TryAdd(field.Name, null);
+            }
+        }
+    }
 
     private bool IsEditable(string field) => shape.FindRequestField(field) is not null || rule.Editable.Contains(field);
 

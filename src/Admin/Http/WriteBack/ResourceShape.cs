@@ -30,7 +30,7 @@ internal sealed class ResourceShape(WriteBackRule rule, JsonSerializerOptions js
 
         if (rule.Marker is { } marker)
         {
-            return body[marker] is not null;
+            return body.ContainsKey(marker);
         }
 
         return body.Any(field => FindField(Response, field.Key) is not null && FindRequestField(field.Key) is null);

@@ -8,8 +8,6 @@ internal sealed record RouteCall(string Method, JsonObject? Body = null)
     /// <summary>Only reads the resource, for an edit that turns out to change nothing.</summary>
     public static readonly RouteCall Get = new(HttpMethods.Get);
 
-    public static readonly RouteCall Delete = new(HttpMethods.Delete);
-
     /// <summary>Derives the pattern of the route from that of the resource. Null means the same pattern.</summary>
     public Func<string, string>? Pattern { get; init; }
 

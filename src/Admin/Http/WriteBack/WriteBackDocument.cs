@@ -8,7 +8,7 @@ namespace MailCluster.Admin.Http.WriteBack;
 internal sealed class WriteBackDocument : IOpenApiDocumentTransformer
 {
     private const string Explanation = "The body can also be the response of GET. Then only the fields that differ "
-        + "from the present state are applied, and omitted fields stay as they are.";
+        + "from the present state are applied, and nothing is removed.";
 
     public Task TransformAsync(
         OpenApiDocument document, OpenApiDocumentTransformerContext context, CancellationToken cancellationToken)
@@ -27,13 +27,20 @@ internal sealed class WriteBackDocument : IOpenApiDocumentTransformer
 
     private static void Describe(OpenApiOperation put, IOpenApiSchema resource, WriteBackRule rule)
     {
-        put.Description = $"{put.Description} {Explanation}".TrimStart();
+        put.Description = $"{put.Description} {ExplanationOf(rule)}".TrimStart();
         if (rule.Informational.Length > 0)
         {
             put.Description += $" These fields are ignored: {string.Join(", ", rule.Informational)}.";
         }
 
-        var body = put.RequestBody?.Content![MediaTypeNames.Application.Json] as OpenApiMediaType;
+        put.RequestBody ??= new OpenApiRequestBody
+        {
+            Content = new Dictionary<string, IOpenApiMediaType>
+            {
+                [MediaTypeNames.Application.Json] = new OpenApiMediaType { Schema = resource },
+            },
+        };
+        var body = put.RequestBody.Content![MediaTypeNames.Application.Json] as OpenApiMediaType;
         if (body?.Schema is { } request && !AreSame(request, resource))
         {
             body.Schema = new OpenApiSchema { AnyOf = [request, resource] };
@@ -44,6 +51,13 @@ internal sealed class WriteBackDocument : IOpenApiDocumentTransformer
             put.Responses!.TryAdd("204", new OpenApiResponse { Description = "No Content" });
         }
     }
+
+    private static string ExplanationOf(WriteBackRule rule) => rule switch
+    {
+        { IgnoresEdits: true } => "The body is optional. If it is the response of GET, nothing changes.",
+        { OmittedMeansNull: true } => $"{Explanation} An omitted field means null.",
+        _ => $"{Explanation} Omitted fields stay as they are.",
+    };
 
     private static IOpenApiSchema? SchemaOfSuccess(OpenApiOperation operation) =>
         operation.Responses!.GetValueOrDefault("200")?.Content![MediaTypeNames.Application.Json].Schema;

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using MailCluster.Admin.Operations;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Http.Json;
 using Microsoft.Extensions.Options;
 
@@ -14,16 +15,31 @@ namespace MailCluster.Admin.Http.WriteBack;
 /// </summary>
 internal sealed class WriteBackHandler(WriteBackRule rule, string pattern, RouteTable routes)
 {
+    /// <summary>A route without a request type acts on a body that it cannot read, so a long report must fit.</summary>
+    private const long ReportBytesMax = 4 * 1024 * 1024;
+
     private InnerRoute Get => routes[HttpMethods.Get, pattern];
 
     private InnerRoute Put => routes[HttpMethods.Put, pattern];
 
     public async Task InvokeAsync(HttpContext context)
     {
+        var ignoresBody = Put.RequestType is null;
+        if (ignoresBody && context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
+        {
+            limit.MaxRequestBodySize = ReportBytesMax;
+        }
+
         using var body = new MemoryStream();
         try
         {
             await context.Request.Body.CopyToAsync(body, context.RequestAborted);
+        }
+        catch (BadHttpRequestException large)
+            when (ignoresBody && large.StatusCode == StatusCodes.Status413PayloadTooLarge)
+        {
+            await Put.Handler(context);
+            return;
         }
         catch (IOException broken)
         {
@@ -60,15 +76,30 @@ internal sealed class WriteBackHandler(WriteBackRule rule, string pattern, Route
             return denied.ToProblem();
         }
 
+        if (rule.CheckQuery?.Invoke(context.Request.Query) is { } contradiction)
+        {
+            return contradiction.ToProblem();
+        }
+
         var read = await Get.CallAsync(context, null);
         if (!read.IsSuccess)
         {
-            // A PUT without a body of its own creates the resource, whatever is sent with it.
-            var creates = read.Status == StatusCodes.Status404NotFound && Put.RequestType is null;
-            return creates ? null : read;
+            return rule.IgnoresEdits ? null : read;
         }
 
-        var call = new ResourceEdit(rule, shape, JsonValues.ParseObject(read.Body)!, sent, caller).Translate();
+        var current = JsonValues.ParseObject(read.Body)!;
+        if (rule.IgnoresEdits)
+        {
+            return JsonValues.AreSame(current, sent) ? TypedResults.NoContent() : null;
+        }
+
+        if (rule.Marker is { } marker && !JsonNode.DeepEquals(current[marker], sent[marker]))
+        {
+            sent.Remove(marker);
+            return await Put.CallAsync(context, sent);
+        }
+
+        var call = new ResourceEdit(rule, shape, current, sent, caller).Translate();
         if (call.IsRefused)
         {
             return call.Refusal.ToProblem();

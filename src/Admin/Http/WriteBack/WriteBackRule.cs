@@ -20,8 +20,20 @@ internal sealed record WriteBackRule(Permission Permission)
     /// <summary>The fields that the request lacks, and that <see cref="Translate"/> handles.</summary>
     public string[] Editable { get; init; } = [];
 
-    /// <summary>If request and response have the same type, this field is set only in a response.</summary>
+    /// <summary>
+    /// The field that names the object, if a response would otherwise be a valid request. A body that names another
+    /// object is an ordinary request, so that a client can copy settings.
+    /// </summary>
     public string? Marker { get; init; }
+
+    /// <summary>An omitted request field is cleared, as it was before the response had a marker.</summary>
+    public bool OmittedMeansNull { get; init; }
+
+    /// <summary>The route ignores its body, so any body but the present resource is an ordinary request.</summary>
+    public bool IgnoresEdits { get; init; }
+
+    /// <summary>Refuses a query that contradicts a written-back body.</summary>
+    public Func<IQueryCollection, Refusal?>? CheckQuery { get; init; }
 
     /// <summary>
     /// Decides whether a body is a response. By default it is if it has a field that only the response has, because

@@ -24,6 +24,6 @@ internal static class DkimEndpoints
                     dkim.SetSettingsAsync(caller, domain, settings, cancel).OkAsync())
             .Describe("setDkimSettings", "Sets a domain's DKIM algorithms and rotation schedule", 404)
             .WithDescription("An algorithm that is no longer chosen keeps signing until a key of a chosen one signs.")
-            .WritesBack(new WriteBackRule(Permission.ChangeTenant) { Marker = "domain" });
+            .WritesBack(new WriteBackRule(Permission.ChangeTenant) { Marker = "domain", OmittedMeansNull = true });
     }
 }

@@ -24,7 +24,7 @@ internal sealed record DkimSettings(
         + "never")]
     int? RotationDays = null)
 {
-    [Description("In a response, the domain. A request with this field changes only the settings that differ")]
+    [Description("In a response, the domain. A request that names its own domain changes only what differs")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Domain { get; init; }
 }

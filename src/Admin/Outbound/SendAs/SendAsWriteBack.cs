@@ -8,6 +8,6 @@ internal static class SendAsWriteBack
 {
     public static readonly WriteBackRule Rule = new(Permission.ChangeTenant)
     {
-        IsResponse = static body => body.ContainsKey("isInEffect"),
+        IgnoresEdits = true,
     };
 }

@@ -28,6 +28,10 @@ public sealed record LimitView(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? TenantFrom { get; init; }
 
+    [Description("Repeats an inherited limit, as a number or none. A PUT of this response keeps it inherited")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? InheritedValue { get; init; }
+
     internal LimitView OfHost() => HostFrom is null ? this : new(HostValue, HostFrom);
 
     internal LimitView? OfTenant() => TenantFrom is null ? null : new(TenantValue, TenantFrom);

@@ -1,3 +1,4 @@
+using System.Globalization;
 using MailCluster.Actors.Mailboxes;
 using MailCluster.Actors.Storage;
 using MailCluster.Admin.Operations;
@@ -70,8 +71,8 @@ internal sealed class QuotaOperations(
         var retention = quotas.ByParty(withoutExceptions).Retention;
         var inForce = KeptRetention.InForceOf(retention, limits.Retention);
         return new QuotaView(
-            levels.Name, View(limits.Storage), View(limits.Warning), View(retention, inForce), used,
-            Percent(used, limits.InForce));
+            levels.Name, View(level, limits.Storage), View(level, limits.Warning), View(level, retention, inForce),
+            used, Percent(used, limits.InForce));
     }
 
     /// <summary>Changes the caller's values that the request names.</summary>
@@ -133,11 +134,16 @@ internal sealed class QuotaOperations(
         _ => LimitLevel.Mailbox,
     };
 
-    private static LimitView View(PartyLimit limit) => View(limit, limit.InForce);
+    private static LimitView View(QuotaLevel level, PartyLimit limit) => View(level, limit, limit.InForce);
 
-    private static LimitView View(PartyLimit limit, PartyValue inForce)
+    private static LimitView View(QuotaLevel level, PartyLimit limit, PartyValue inForce)
     {
         var view = new LimitView(inForce.Limit.Value, NameOf(inForce.Level));
+        if (inForce.Level != LimitLevelOf(level))
+        {
+            view = view with { InheritedValue = view.Value?.ToString(CultureInfo.InvariantCulture) ?? "none" };
+        }
+
         if (limit.OfTenant.Value is null)
         {
             return view;
