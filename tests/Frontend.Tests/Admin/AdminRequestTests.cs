@@ -188,6 +188,14 @@ public sealed class AdminRequestTests(AdminRequestTests.Fixture fixture) : IClas
         ("PUT", "password-rule", """{"minLength":8}"""),
     ];
 
+    /// <summary>These routes take the response of their GET, and ignore any other body.</summary>
+    private static readonly (string Method, string Path, string Body)[] OptionalBodies =
+    [
+        ("PUT", "tenants/missing/termination", """{"terminated":false,"restorableUntil":null}"""),
+        ("PUT", "users/missing@json.test/containment", """{"contained":false,"hasReply":false}"""),
+        ("PUT", "users/missing@json.test/send-as/a@far.test", """{"address":"a@far.test","isInEffect":true}"""),
+    ];
+
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
     [Fact]
@@ -200,7 +208,17 @@ public sealed class AdminRequestTests(AdminRequestTests.Fixture fixture) : IClas
         Assert.Equal(
             document!["paths"]!.AsObject().SelectMany(path => path.Value!.AsObject())
                 .Count(operation => operation.Value!["requestBody"]?["content"]?["application/json"] is not null),
-            Requests.Length);
+            Requests.Length + OptionalBodies.Length);
+
+        foreach (var (method, path, valid) in OptionalBodies)
+        {
+            foreach (var body in Variants(JsonNode.Parse(valid)).SelectMany(
+                variant => Replacements.Select(value => variant.Replace("\"?\"", value, StringComparison.Ordinal))))
+            {
+                var (status, detail) = await SendAsync(method, path, body);
+                Assert.True(status < 500, $"{path} {body}: {status} {detail}");
+            }
+        }
 
         foreach (var (method, path, valid) in Requests)
         {

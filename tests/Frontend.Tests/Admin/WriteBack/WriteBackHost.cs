@@ -133,6 +133,10 @@ public sealed partial class WriteBackHost : IAsyncLifetime
         return await Node.SqlAsync(string.Join(" UNION ALL ", selects));
     }
 
+    /// <summary>Returns the actor and the action of each audit entry, oldest first.</summary>
+    internal async Task<string[]> ReadAuditAsync() =>
+        await Node.SqlAsync("SELECT actor || ' ' || action FROM audit ORDER BY id");
+
     [GeneratedRegex(@"\{[^}]+\}")]
     private static partial Regex Parameter();
 

@@ -12,6 +12,9 @@ namespace MailCluster.Frontend.Tests.Admin.WriteBack;
 [Trait("Tier", "full")]
 public sealed class WriteBackTests : IAsyncLifetime
 {
+    /// <summary>The responses of these routes are ordinary requests, which earlier releases always audited.</summary>
+    private static readonly string[] AlwaysAudited = ["tenant.address-book", "quarantine.set"];
+
     private readonly WriteBackHost _host = new();
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
@@ -129,7 +132,10 @@ public sealed class WriteBackTests : IAsyncLifetime
         {
             foreach (var field in read.Json.AsObject().Select(one => one.Key))
             {
-                var changed = read.Json;
+                // An earlier edit may have taken effect, and a stale copy would be refused for another field.
+                var again = await _host.SendAsync("GET", path);
+                Assert.True(again.IsSuccess, $"{path}: {again}");
+                var changed = again.Json;
                 changed[field] = "?";
                 foreach (var value in (string[])["null", "[null]", "{}", "-1", "1e99", "\"\"", "\"\\ud800\""])
                 {
@@ -266,6 +272,7 @@ public sealed class WriteBackTests : IAsyncLifetime
     {
         var read = await _host.SendAsync(caller, "GET", path);
         var before = await _host.ReadStoreAsync();
+        var audit = await _host.ReadAuditAsync();
 
         var answer = await _host.SendAsync(caller, "PUT", path, read.Body);
 
@@ -277,6 +284,12 @@ public sealed class WriteBackTests : IAsyncLifetime
         if (Difference(before, await _host.ReadStoreAsync()) is { Length: > 0 } rows)
         {
             return $"{read.Body} changed the store:{rows}";
+        }
+
+        var entries = (await _host.ReadAuditAsync()).Skip(audit.Length);
+        if (entries.FirstOrDefault(one => !AlwaysAudited.Contains(one.Split(' ')[^1])) is { } entry)
+        {
+            return $"{read.Body} was audited as {entry}";
         }
 
         var again = await _host.SendAsync(caller, "GET", path);
