@@ -296,7 +296,7 @@ public sealed class EditedWriteBackTests(WriteBackHost host) : IClassFixture<Wri
     public async Task A_route_without_a_request_type_ignores_a_body_that_is_too_large()
     {
         using var client = host.Node.Running.Client();
-        using var socket = new TcpClient();
+        using var socket = new TcpClient(TestClient.EndPoint);
         await socket.ConnectAsync(client.BaseAddress!.Host, client.BaseAddress.Port, Cancelled);
         var head = $"PUT /admin/v1/users/ann@{_name}/send-as/bob@{_name} HTTP/1.1\r\nHost: localhost\r\n"
             + $"Authorization: {client.DefaultRequestHeaders.Authorization}\r\nContent-Length: 9000000\r\n\r\n";
