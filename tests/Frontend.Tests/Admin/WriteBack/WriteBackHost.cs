@@ -1,7 +1,9 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using MailCluster.Actors.Diagnosis;
 using MailCluster.Actors.Jobs;
+using MailCluster.Actors.Tracing;
 using MailCluster.Admin.Http;
 using MailCluster.Admin.Operations;
 using MailCluster.Frontend.Tests.Support;
@@ -121,6 +123,7 @@ public sealed partial class WriteBackHost : IAsyncLifetime
     /// <summary>Returns a line for each stored row, without the audit log, counters and times of use.</summary>
     internal async Task<string[]> ReadStoreAsync()
     {
+        await WriteStatisticsAsync();
         var selects = await Node.SqlAsync(
             """
             SELECT 'SELECT ''' || t.name || ''' || ' || group_concat(
@@ -136,6 +139,16 @@ public sealed partial class WriteBackHost : IAsyncLifetime
     /// <summary>Returns the actor and the action of each audit entry, oldest first.</summary>
     internal async Task<string[]> ReadAuditAsync() =>
         await Node.SqlAsync("SELECT actor || ' ' || action FROM audit ORDER BY id");
+
+    /// <summary>Timers would otherwise write these rows later, between two readings of the store.</summary>
+    private async Task WriteStatisticsAsync()
+    {
+        await Node.Service<MailTrace>().FlushAsync(Cancelled);
+        await Node.Service<ActivityRecorder>().FlushAsync();
+        await Node.Service<ArrivalRecorder>().FlushAsync();
+        await Node.Service<LoginRecorder>().FlushAsync();
+        await Node.Service<SentRecorder>().FlushAsync();
+    }
 
     [GeneratedRegex(@"\{[^}]+\}")]
     private static partial Regex Parameter();
