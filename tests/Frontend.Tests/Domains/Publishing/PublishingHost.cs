@@ -109,7 +109,7 @@ internal sealed class PublishingHost : IAsyncDisposable
             Assert.SkipWhen(PostgresServer.Missing is not null, PostgresServer.Missing ?? "");
             _node.Settings["Cluster:Endpoint"] = FreePort.OnLoopback().ToString();
             _node.Settings["Store:Kind"] = "PostgreSql";
-            _node.Settings["Store:ConnectionString"] = await PostgresServer.Shared.NewDatabaseAsync();
+            _node.Settings["Store:ConnectionString"] = await MigratedStore.NewDatabaseAsync(PostgresServer.Shared);
         }
 
         await _node.InitializeAsync();
