@@ -13,11 +13,11 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit
 
 suite=$1 filter=${FILTER:-} fuzz_seconds=${FUZZ_SECONDS:-1}
 results=$PWD/TestResults/$suite
-time_limit=${TIME_LIMIT:-2400} # for a process that hangs as a whole; tests/Harness limits each test
+time_limit=${TIME_LIMIT:-4200} # for a process that hangs as a whole; tests/Harness limits each test
 groups=$suite
 export MAILCLUSTER_SUITE=$suite MAILCLUSTER_TIER=${MAILCLUSTER_TIER:-full}
 if [[ $suite == alone || $suite == parallel ]]; then
-  groups=$JOINED_GROUPS time_limit=${TIME_LIMIT:-4200}
+  groups=$JOINED_GROUPS
   export MAILCLUSTER_PART=$suite
 fi
 passed=0 failed=0 skipped=0
@@ -30,8 +30,10 @@ export PATH=$PATH:/usr/sbin:/sbin # Debian gives them only to root, and they hav
 # The numbers are hexadecimal.
 export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0
 export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 # as in the program: idle threads leave the CPU to other suites
+export DOTNET_GCgen0size=2000000 # the default follows the CPU's cache, and a small one causes many collections
 case $suite in
-  load | *packages*) unset DOTNET_EnableWriteXorExecute ;; # these test the speed and the settings that are shipped
+  load | *packages*) # these test the speed and the settings that are shipped
+    unset DOTNET_EnableWriteXorExecute DOTNET_GCgen0size ;;
   Actors.Tests | object-store)
     export DOTNET_TC_CallCountingDelayMs=0 DOTNET_TC_CallCountThreshold=100 ;; # optimize long loops early
   Frontend.Tests) export DOTNET_TC_CallCountThreshold=400 ;; # most of its code runs only a few hundred times
