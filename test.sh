@@ -205,6 +205,13 @@ tests/watch-stalls.sh $$ TestResults/disk-probe >TestResults/stalls.log 2>&1 &
 background=() simulation=$(selected Simulation)
 if contains seeds "${suites[@]}"; then background=(seeds) simulation=; fi
 
+# The group "load" needs both cores only in bursts. These suites depend on no timer either, and use the time in between.
+beside_load=() untimed=$(selected Shared.Tests Lint Tidy.Tests Calendars.Tests | tr + ' ')
+if contains load "${suites[@]}"; then
+  read -ra beside_load <<<"$untimed"
+  untimed=
+fi
+
 # "alone" are the classes of the joined groups that need the machine lock, and "parallel" are the others.
 # The longest suites start first, so that none of them ends alone. "packages" comes early, because its drill builds a
 # checkout, and the compiler server exits after ten idle minutes.
@@ -212,9 +219,9 @@ JOINED_GROUPS=$(selected quick "${joined_groups[@]}")
 export JOINED_GROUPS
 read -ra queue <<<"$(selected Frontend.Tests) ${JOINED_GROUPS:+alone} $(selected packages) ${JOINED_GROUPS:+parallel} \
   $(selected upgrades Actors.Tests | tr + ' ') $simulation $(selected object-store kubernetes ActorKit.Tests \
-  Shared.Tests fuzz Shared.Fuzz Deployment Remote.Tests Lint Tidy.Tests Calendars.Tests LoadTest.Tests | tr + ' ')"
+  fuzz Shared.Fuzz Deployment Remote.Tests LoadTest.Tests | tr + ' ') $untimed"
 read -ra last <<<"$(selected load containers | tr + ' ')"
-runs=("${background[@]}" "${queue[@]}" "${last[@]}")
+runs=("${background[@]}" "${queue[@]}" "${beside_load[@]}" "${last[@]}")
 for name in "${runs[@]}"; do
   echo "0 1 0" >"TestResults/$name.counts" # a run that does not finish has failed
   : >"TestResults/$name.seconds"
@@ -229,10 +236,11 @@ run() {
   done
 }
 
+# run_untimed NICENESS [SUITE]...
 # shellcheck disable=SC2317 # it is called through start_job
 run_untimed() {
-  lower_priority 5
-  run "${background[@]}"
+  lower_priority "$1"
+  run "${@:2}"
 }
 
 # wait_for_build GROUP: waits for "prepare", and shows its output if it has failed.
@@ -256,14 +264,16 @@ work() {
 }
 
 # Many tests run one at a time and often wait, so two workers share the queue. The group "load" needs both cores.
-start_job untimed run_untimed
+start_job untimed run_untimed 5 "${background[@]}"
 start_job worker work
 work
 wait_for_job worker || failed=$((failed + 1))
 wait_for_build upgrades
 wait_for_build packages
 wait_for_job untimed || failed=$((failed + 1))
+start_job beside-load run_untimed 15 "${beside_load[@]}"
 run "${last[@]}"
+wait_for_job beside-load || failed=$((failed + 1))
 [ -z "$coverage" ] || tests/coverage.sh report || failed=$((failed + 1))
 
 for name in "${runs[@]}"; do
