@@ -43,8 +43,8 @@ joined_groups=(operations crashes imports browsers console certificates director
   calendars objects tls sharing sso cluster failover)
 integration_groups=("${joined_groups[@]}" load upgrades packages)
 slow_groups=(seeds fuzz kubernetes "${integration_groups[@]}")
-drills=(seeds fuzz quick operations imports console certificates directories sieve calendars objects tls sharing cluster
-  failover load upgrades packages containers)
+drills=(seeds fuzz quick operations imports console certificates directories filters sieve sending calendars objects tls
+  sharing cluster failover load upgrades packages containers)
 
 usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$0"; }
 refuse() { echo "$1" >&2; exit 2; }

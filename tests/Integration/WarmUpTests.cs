@@ -16,6 +16,7 @@ public sealed class WarmUpTests
         @"\nmailcluster_(command|delivery|smtp|imap|pop3)_\w*(total|count)(\{.*\})? [1-9]";
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void A_node_warms_up_without_a_trace_unless_it_is_alone_or_resumes_after_a_crash()
     {
         using NodeCluster cluster = StartFirstOfTwo();

@@ -11,6 +11,7 @@ namespace MailCluster.Integration.Alerts;
 public sealed class CertificateAlertTests
 {
     [Fact]
+    [Trait("Tier", "drill")]
     public void A_CA_that_cannot_be_reached_fires_for_a_first_certificate_and_for_a_renewal()
     {
         using AlertSite site = new();

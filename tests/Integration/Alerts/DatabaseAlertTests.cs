@@ -75,6 +75,7 @@ public sealed class DatabaseAlertTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void Slow_commits_fire_also_under_thin_traffic()
     {
         Start();

@@ -15,6 +15,7 @@ public sealed class HealthyDayTests : IDisposable
     public void Dispose() => _site.Dispose();
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void A_day_with_wrong_passwords_bounces_greylisting_and_a_dead_domain_fires_no_alert()
     {
         int attempts = 0;

@@ -9,6 +9,7 @@ namespace MailCluster.Integration.Calendars;
 public sealed partial class SharedCalendarTests
 {
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task Thunderbird_and_vdirsyncer_use_shares_at_each_level()
     {
         using Workplace workplace = new();

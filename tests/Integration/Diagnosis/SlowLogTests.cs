@@ -31,6 +31,7 @@ public sealed class SlowLogTests : IAsyncDisposable
     });
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task A_slow_database_a_slow_milter_and_a_paused_node_are_each_named()
     {
         using NodeCluster cluster = NodeCluster.Start(3, Users, Configure, isLoopback: true);

@@ -19,6 +19,7 @@ public sealed class SlowDatabaseTests(ITestOutputHelper output) : IDisposable
     private PostgresProxy? _proxy;
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task A_minute_of_slow_commits_with_a_new_password_a_dump_and_a_removal_fails_no_command()
     {
         using NodeCluster cluster = NodeCluster.Start(Nodes, Users, Configure, isLoopback: true, lease: Lease.Default);

@@ -86,6 +86,7 @@ public sealed class FilterServerTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task Rspamd_with_the_settings_of_init_files_mail_like_that_which_a_user_has_moved_to_junk()
     {
         CancellationToken cancel = TestContext.Current.CancellationToken;

@@ -8,6 +8,7 @@ namespace MailCluster.Integration.Maintenance;
 public sealed class DatabasePasswordTests
 {
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task A_node_that_is_locked_out_names_the_refused_login_and_takes_a_new_password_by_reload()
     {
         using OtherHosts hosts = new();

@@ -51,6 +51,7 @@ public sealed class ClusterImportTests(SharedCluster shared) : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void Folders_keep_their_UIDs_whichever_node_owns_the_mailbox()
     {
         const int Messages = 60;

@@ -31,6 +31,7 @@ public sealed class DoorMoveTests(ITestOutputHelper output) : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void Clients_keep_working_through_a_whole_move_behind_the_door_while_a_node_is_drained()
     {
         Tool.Require("mbsync", "mpop");

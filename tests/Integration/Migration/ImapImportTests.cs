@@ -16,6 +16,7 @@ public sealed class ImapImportTests : IDisposable
     public void Dispose() => _workplace.Dispose();
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void A_domain_is_moved_with_one_command_that_compares_folders_and_resumes_after_a_failure()
     {
         using Dovecot dovecot = new(_workplace, hasImap: true);

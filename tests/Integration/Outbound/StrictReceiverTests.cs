@@ -47,6 +47,7 @@ public sealed class StrictReceiverTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task Every_kind_of_mail_is_accepted_once_doctor_is_content()
     {
         await _reader.SetUpAndSendAsync();

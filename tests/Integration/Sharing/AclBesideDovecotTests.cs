@@ -16,6 +16,7 @@ public sealed partial class AclBesideDovecotTests(ITestOutputHelper output)
     private static readonly string[] Flags = [@"\Seen", @"\Deleted", @"\Flagged", "$Work"];
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void Seeded_commands_get_the_answers_of_Dovecot()
     {
         int seed = TestSeed.Get(2);

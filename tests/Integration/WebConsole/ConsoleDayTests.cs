@@ -9,6 +9,7 @@ namespace MailCluster.Integration.WebConsole;
 public sealed class ConsoleDayTests
 {
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task Each_role_gets_through_its_day_on_a_single_node()
     {
         await using ConsoleSite site = new();

@@ -38,6 +38,7 @@ public sealed class ConsoleOldMailTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task An_import_whose_node_is_killed_halfway_leaves_nothing_missing_or_doubled()
     {
         int total = MessagesPerFolder * Folders.Length;

@@ -14,6 +14,7 @@ public sealed class ConsoleSetupTests(ConsoleSite site) : IClassFixture<ConsoleS
     private const string OldSenders = "ip4:198.51.100.0/24";
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task A_customer_with_an_old_provider_and_a_gateway_gets_from_the_order_to_the_first_message()
     {
         ConsoleTenant tenant = await OrderAsync("firm.test");

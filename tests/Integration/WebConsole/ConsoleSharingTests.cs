@@ -92,6 +92,7 @@ public sealed class ConsoleSharingTests(ConsoleSite site) : IClassFixture<Consol
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task An_administrator_converts_a_user_and_the_new_member_finds_the_login_name()
     {
         ConsoleTenant tenant = await site.AddTenantAsync();

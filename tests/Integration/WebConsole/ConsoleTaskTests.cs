@@ -13,6 +13,7 @@ public sealed class ConsoleTaskTests(ConsoleSite site) : IClassFixture<ConsoleSi
     private const string User = $"desk1@{Domain}";
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task Each_daily_task_takes_at_most_five_page_loads_from_the_overview()
     {
         using Workplace workplace = new();

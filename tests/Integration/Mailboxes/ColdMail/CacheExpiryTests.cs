@@ -45,6 +45,7 @@ public sealed class CacheExpiryTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task Unused_caches_of_a_cluster_expire_and_come_back()
     {
         using NodeCluster cluster = NodeCluster.Start(2, 2, Configure, isLoopback: true);

@@ -84,6 +84,7 @@ public sealed class ObjectStoreTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void A_backup_restores_with_the_bucket_and_a_trial_restore_only_reads_it()
     {
         string[] mail = [Bucket.Message("object", 300_000), Bucket.Message("row", 9), Bucket.Message("rows", 300_000)];
