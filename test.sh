@@ -192,7 +192,8 @@ prepare() {
 start_job install tests/install-tools.sh "${suites[@]}"
 start_job build-upgrades prepare upgrades tests/Integration/build-old.sh
 [ -z "$build" ] || build_tests || { wait; failed=1; echo "The build failed."; finish; }
-start_job build-packages prepare packages ./package.sh
+if [ "$MAILCLUSTER_TIER" = drill ]; then packager=./package.sh; else packager=true; fi # only drills use the packages
+start_job build-packages prepare packages "$packager"
 wait_for_job install || { wait; failed=1; echo "The programs that the tests need were not installed."; finish; }
 [ -z "$coverage" ] || tests/coverage.sh prepare || { wait; failed=1; finish; }
 

@@ -12,6 +12,7 @@ namespace MailCluster.Integration;
 /// </summary>
 [Collection(nameof(Serial))]
 [Trait("Group", "packages")]
+[Trait("Tier", "drill")]
 public sealed partial class PackageTests
 {
     /// <summary>systemd does not run here, so this script does what the unit file specifies.</summary>

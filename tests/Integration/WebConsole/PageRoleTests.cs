@@ -83,6 +83,7 @@ public sealed class PageRoleTests(ConsoleSite site) : IClassFixture<ConsoleSite>
     }
 
     [Fact]
+    [Trait("Tier", "drill")]
     public async Task Every_form_works_without_scripts_for_its_roles()
     {
         List<string> wrong = [];

@@ -17,6 +17,7 @@ public sealed class DatabaseRestoreTests : IDisposable
     public void Dispose() => _site.Dispose();
 
     [Fact]
+    [Trait("Tier", "drill")]
     public void A_dump_restores_a_tenant_and_the_whole_database()
     {
         _site.Install(users: 1);
